@@ -5,7 +5,7 @@ use std::error::Error;
 use std::io::{self, ErrorKind};
 
 use reqwest::{Client, ClientBuilder, redirect, retry};
-use rustls::crypto::{CryptoProvider, ring};
+use rustls::crypto::{CryptoProvider, aws_lc_rs};
 
 /// What is wrong with a certificate, by the words of the TLS library in lower case and without their spaces.
 const CERTIFICATE: [(&str, &str); 5] = [
@@ -91,7 +91,7 @@ pub(crate) fn cut(server: &str) -> String {
 pub(crate) fn builder() -> ClientBuilder {
     if CryptoProvider::get_default().is_none() {
         // Another thread may be faster; it installs the same.
-        drop(ring::default_provider().install_default());
+        drop(aws_lc_rs::default_provider().install_default());
     }
     Client::builder()
         .user_agent(concat!("leeward/", env!("CARGO_PKG_VERSION")))

@@ -2,8 +2,8 @@
 //! byte for the cipher, a nonce, then blocks, each with its tag. The ciphers are those of libraries.
 
 use argon2::{Algorithm, Argon2, Block, Params, Version};
-use ring::aead::{AES_256_GCM, Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
-use ring::pbkdf2;
+use aws_lc_rs::aead::{AES_256_GCM, Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
+use aws_lc_rs::pbkdf2;
 
 use crate::failure::{Failure, outside};
 
