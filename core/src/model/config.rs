@@ -34,6 +34,9 @@ pub struct Config {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct ClusterEntry {
+    /// The kubeconfig context of the API server that runs this cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub context: Option<String>,
     /// Version of the operator that runs this cluster.
     pub operator_version: Option<String>,
     /// Targets of this cluster alone; one of the same name above is replaced.
@@ -66,7 +69,16 @@ impl Config {
 
     /// Returns what is written for a cluster, under its long or any shorter name.
     pub fn cluster(&self, id: &ClusterId) -> Option<&ClusterEntry> {
-        let named = self.clusters.iter().filter(|(name, _)| id.is_named(name));
+        self.most_specific(id, |_| true)
+    }
+
+    /// Returns the kubeconfig context of a cluster, from the most specific entry that sets one.
+    pub fn context(&self, id: &ClusterId) -> Option<&str> {
+        self.most_specific(id, |entry| entry.context.is_some())?.context.as_deref()
+    }
+
+    fn most_specific(&self, id: &ClusterId, accepts: impl Fn(&ClusterEntry) -> bool) -> Option<&ClusterEntry> {
+        let named = self.clusters.iter().filter(|(name, entry)| accepts(entry) && id.is_named(name));
         // With the root before without, then with the namespace before without.
         let longest =
             |(name, _): &(&String, _)| (name.contains(':'), name.rsplit(':').next().map(|name| name.contains('/')));
@@ -77,6 +89,10 @@ impl Config {
 impl ClusterEntry {
     /// Checks every value.
     fn check(&self) -> Result<(), Failure> {
+        if self.context.as_ref().is_some_and(|name| name.trim().is_empty() || name.contains(char::is_control)) {
+            return Err(refused("`context` is empty or has a control character").hint("kubectl config get-contexts"));
+        }
+
         self.operator_version.as_deref().map(Version::parse).transpose()?;
         self.targets.iter().try_for_each(|(name, entry)| entry.target(name, WrittenAs::Fields).map(|_| ()))
     }
