@@ -34,16 +34,24 @@ impl Forge {
                 self.refresh(pull, draft, marker, Did::Nothing)
             }
             Some(pull) if !past.goes_on(&pull.state) => Ok(Kept { pull, did: Did::Nothing, remarks: Vec::new() }),
-            Some(pull) if pull.state == State::Closed && pull.is_ours => {
-                api.set_open(&self.repo, pull.number, true)?;
-                self.refresh(PullRequest { state: State::Open, ..pull }, draft, marker, Did::Reopened)
-            }
+            Some(pull) if pull.state == State::Closed && pull.is_ours => self.reopen(pull, draft, marker),
             // That one was opened by an earlier run: nobody else is about to open the next.
             Some(_) => self.open(draft, marker),
             None => match self.wait_for_other_run(draft, marker)? {
                 Some(pull) => self.refresh(pull, draft, marker, Did::Nothing),
                 None => self.open(draft, marker),
             },
+        }
+    }
+
+    /// Reopens a pull request, or opens a new one if the forge rejects that.
+    ///
+    /// GitHub cannot reopen a pull request whose branch was recreated, as it is after `withdraw`.
+    fn reopen(&self, pull: PullRequest, draft: &Draft, marker: &Marker) -> Result<Kept, Fault> {
+        match self.api().set_open(&self.repo, pull.number, true) {
+            Ok(()) => self.refresh(PullRequest { state: State::Open, ..pull }, draft, marker, Did::Reopened),
+            Err(fault) if matches!(fault.reason, Reason::Rejected | Reason::Conflict) => self.open(draft, marker),
+            Err(fault) => Err(fault),
         }
     }
 

@@ -108,3 +108,31 @@ fn a_proposal_that_is_merged_at_this_moment_is_said_to_be() {
         assert_eq!((run.code, run.stderr), (Some(4), format!("{fact}hint: leeward status --incident minio-a-1122\n")));
     }
 }
+
+#[test]
+fn a_pull_request_that_cannot_be_reopened_is_replaced_once() {
+    for site in Site::each("a_pull_request_that_cannot_be_reopened_is_replaced_once") {
+        site.propose(&[]);
+        let number = site.world.pull().number;
+        withdraw(&site);
+
+        let reopen = match site.world.kind {
+            Kind::GitHub => format!("PATCH /api/v3/repos/o/r/pulls/{number}"),
+            Kind::GitLab => format!("PUT /api/v4/projects/g%2Fs%2Fr/merge_requests/{number}"),
+            Kind::Gitea => format!("PATCH /api/v1/repos/o/r/pulls/{number}"),
+        };
+        let open_states = || site.world.shop().pulls.iter().map(|pull| pull.is_open).collect::<Vec<_>>();
+
+        // A missing permission is no reason for a second pull request.
+        site.world.instead(&reopen, Acts::No, json(403, &json!({"message": "Forbidden"})));
+        assert_eq!(site.propose(&["--reopen"]).code, Some(4));
+        assert_eq!(open_states(), [false]);
+
+        site.world.instead(&reopen, Acts::No, json(422, &json!({"message": "Validation Failed"})));
+        for _ in 0..2 {
+            let run = site.propose(&["--reopen"]);
+            assert_eq!(run.code, Some(0), "{run:?}");
+            assert_eq!(open_states(), [false, true]);
+        }
+    }
+}
