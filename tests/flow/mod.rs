@@ -32,6 +32,7 @@ mod main_job;
 mod output;
 mod planned_move;
 mod preview;
+mod preview_variables;
 mod push;
 mod readme;
 mod refusal;

@@ -66,6 +66,12 @@ impl Substitution {
         match value {
             Value::Object(fields) => {
                 if fields.keys().any(|key| key.contains("${")) {
+                    for key in fields.keys() {
+                        if let Err((why, is_unset)) = self.filled(key) {
+                            unfilled.push(Unfilled { pointer: below(pointer, key), why, is_unset });
+                        }
+                    }
+
                     let named = std::mem::take(fields).into_iter();
                     *fields = named.map(|(key, below)| (self.filled(&key).unwrap_or(key), below)).collect();
                 }

@@ -51,6 +51,7 @@ mod strip;
 mod tracking;
 mod transform;
 mod undeclared;
+mod variables;
 mod window;
 
 #[cfg(test)]

@@ -16,7 +16,7 @@ use super::shared::Shared;
 use super::strip::annotation;
 use super::{
     Action, ApplyMethod, Deployed, ObjectPreview, Options, RootPreview, argocd, beside, flux, follow, refusal,
-    transform, window,
+    transform, variables, window,
 };
 use crate::model::finding::Finding;
 use crate::model::live::{Live, Reading};
@@ -55,6 +55,9 @@ pub fn preview_among(
             findings.extend(finding);
             findings.extend(window::findings(controller, live));
             findings.extend(refusal);
+            if let Some(substitution) = &controller.flux.substitution {
+                findings.extend(variables::check_variables(substitution, &pairs, &mut objects));
+            }
             findings.extend(unshown(&known, deployed, controller));
         }
         Following::Other(finding) | Following::Elsewhere(finding) => {

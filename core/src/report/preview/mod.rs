@@ -15,6 +15,7 @@ pub use summary::Summary;
 use serde::Serialize;
 
 use super::revision::BaseLine;
+use super::text::counted;
 use super::{Report, json, next_step};
 use crate::model::finding::Finding;
 use crate::preview::{Action, ObjectPreview, RootPreview};
@@ -59,6 +60,11 @@ impl Report for PreviewReport {
     const KIND: &'static str = "Preview";
 
     fn heading(&self) -> String {
+        let refused = self.roots.iter().filter(|root| root.is_build_refused()).count();
+        if refused > 0 {
+            return format!("Flux would refuse to build {} after the merge", counted(refused, "folder", "folders"));
+        }
+
         self.summary().headline()
     }
 

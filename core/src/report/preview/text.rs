@@ -4,13 +4,13 @@ use super::summary::{controllers, method};
 use super::{PreviewReport, difference, is_quiet, is_quiet_root, loud};
 use crate::preview::{Action, Basis, Change, ObjectPreview, RootPreview};
 use crate::report::finding::FindingLine;
-use crate::report::revision;
 use crate::report::text::{Page, counted, few};
+use crate::report::{Report as _, revision};
 
 pub(super) fn preview(report: &PreviewReport, with_details: bool) -> String {
     let mut page = Page::default();
     let controllers = if with_details { format!("; {}", controllers(report)) } else { String::new() };
-    page.sentence(&format!("{}{controllers}", report.summary().headline()));
+    page.sentence(&format!("{}{controllers}", report.heading()));
     if with_details {
         details(&mut page, report);
     } else {
