@@ -43,6 +43,7 @@ mod short;
 mod spelled;
 mod spoken;
 mod status;
+mod tls_algorithms;
 mod verbose;
 mod who_builds;
 mod whose_root;
