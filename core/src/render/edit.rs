@@ -2,6 +2,7 @@
 //! Whole lines go in and come out where a person would put them, and every result is parsed: it has to say what the file
 //! said before, the one item apart. Must never change or drop a byte that the user wrote: what cannot be proven is refused.
 
+mod flow;
 mod item;
 #[cfg(test)]
 mod laws;
@@ -16,7 +17,7 @@ use serde_json::{Map, Value};
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::model::yaml;
-use source::Source;
+use source::{ListEntry, Removal, Source};
 
 /// Returns `file` with the item as the last element of its list; the list is created at the end of the document when it
 /// is absent. Only inserts bytes. A file that lists the item already is returned as it is.
@@ -41,7 +42,7 @@ pub fn insert(file: &[u8], item: &Item) -> Result<Vec<u8>, Failure> {
         Some(listed) if item.target.is_none() || *listed == item.value() => return Ok(file.to_vec()),
         Some(_) => {
             let fact = format!("`{}` is listed in `{key}` with another target", item.path);
-            return Err(refused(fact).hint(format!("remove `{}` from `{key}` by hand", item.path)));
+            return Err(refused(fact).hint(format!("restore the `target` of `{}` from Git", item.path)));
         }
         None => elements.push(item.value()),
     }
@@ -49,31 +50,40 @@ pub fn insert(file: &[u8], item: &Item) -> Result<Vec<u8>, Failure> {
     proven.map(|after| encoded(file, &after)).ok_or_else(|| unproven(&text, item))
 }
 
-/// Returns `file` without the item that [`insert`] put there, the key line too where `insert` created it and nothing
-/// else is left in the list; `None` when the item is not there.
+/// Returns `file` without the entry for `path`, or `None` if there is no such entry.
+///
+/// The entry is found by its value, so a tool may have reformatted the file since [`insert`] wrote it.
 ///
 /// # Errors
-/// Refuses files as [`insert`] does, and items that are no longer written as `insert` writes them.
+/// Refuses a file that is not one mapping, or in which other values would change too, for example through an alias.
 pub fn take_back(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> {
     let text = encoding::text(file).map_err(refused)?;
     let source = Source::read(&text)?;
+
     for key in item::KEYS {
         let spelled = spelling(&source.fields, key);
         let elements = source.fields.get(&spelled).and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
         let Some(index) = elements.iter().position(|listed| names(listed, path)) else { continue };
-        let removal = Item::of(&elements[index]).and_then(|item| source.without(&item, elements.len() == 1));
-        let mut wanted = source.fields.clone();
-        match (&removal, &mut wanted[&spelled]) {
-            (Some(removal), _) if removal.with_key => drop(wanted.remove(&spelled)),
-            (_, list) if elements.len() == 1 => *list = Value::Null,
-            (_, list) => drop(list.as_array_mut().map(|list| list.remove(index))),
-        }
-        return match removal.filter(|removal| says(&removal.text, &wanted)) {
-            Some(removal) => Ok(Some(encoded(file, &removal.text))),
-            None => Err(refused(format!("somebody changed `{path}` in `{key}` after leeward wrote it"))
-                .hint(format!("remove `{path}` from `{key}` by hand"))),
+
+        let mut remaining = elements.to_vec();
+        let entry = ListEntry { key, index, item: Item::of(&remaining.remove(index)), is_only: remaining.is_empty() };
+        let is_exact = |removal: &Removal| {
+            let mut wanted = source.fields.clone();
+            if removal.with_key {
+                wanted.remove(&spelled);
+            } else {
+                wanted[&spelled] = if entry.is_only { Value::Null } else { remaining.clone().into() };
+            }
+            says(&removal.text, &wanted)
         };
+
+        let removal = source.remove_entry(&entry).filter(is_exact).ok_or_else(|| {
+            refused(format!("cannot edit the entry `{path}` of `{key}` without changing the rest of the file"))
+                .hint(format!("keep the entry, and write `{key}:` as a block list without anchors or aliases"))
+        })?;
+        return Ok(Some(encoded(file, &removal.text)));
     }
+
     Ok(None)
 }
 

@@ -1,8 +1,11 @@
 //! The lines of a user's kustomization: where those of an item go in, and which come out again. What is told from lines
 //! alone may be wrong, as inside a block scalar: whoever edits has every result parsed.
 
+use std::ops::Range;
+
 use serde_json::{Map, Value};
 
+use super::flow;
 use super::item::Item;
 use crate::failure::{Failure, refused};
 use crate::model::yaml::{self, indent};
@@ -22,6 +25,17 @@ pub(super) struct Source<'a> {
     column: usize,
     /// The line behind the document.
     end: usize,
+}
+
+/// An entry of a top-level list.
+pub(super) struct ListEntry<'a> {
+    /// The key of the list.
+    pub key: &'a str,
+    pub index: usize,
+    /// The entry's value, unless it has fields that leeward does not write.
+    pub item: Option<Item>,
+    /// Whether the list has no other entry.
+    pub is_only: bool,
 }
 
 /// A file without an item.
@@ -76,30 +90,68 @@ impl<'a> Source<'a> {
         [before.concat(), run, after.concat()].concat()
     }
 
-    /// Returns the file without the lines of an item, and without the key that leeward created for its last one; `None`
-    /// where they are not as leeward writes them. A file without a last line ending is left without one.
-    pub(super) fn without(&self, item: &Item, is_last: bool) -> Option<Removal> {
-        let lines = item.lines();
-        let is_at = |at: &usize| {
-            let column = indent(self.lines[*at]);
-            let written = self.lines[*at..].iter().take(lines.len()).map(|line| body(line).to_owned());
-            written.eq(lines.iter().map(|line| format!("{:column$}{line}", "")))
-        };
-        let key = self.key_line(item.key())?;
-        let at = (key..self.end).find(is_at)?;
-        let with_key = is_last && body(self.lines[key]).ends_with(&format!("{}: {CREATED}", item.key()));
-        let is_kept = |line: &usize| !((at..at + lines.len()).contains(line) || with_key && *line == key);
-        let mut text: String = (0..self.lines.len()).filter(is_kept).map(|line| self.lines[line]).collect();
+    /// Returns the file without a list entry, in block or flow style.
+    pub(super) fn remove_entry(&self, entry: &ListEntry) -> Option<Removal> {
+        let text = self.lines.concat();
+        if let Some(start) = flow::find_document_start(&text) {
+            let field = flow::find_field(&text, start, entry.key)?;
+            let span = if entry.is_only { field } else { flow::find_list_entry(&text, field.start, entry.index)? };
+            return Some(Removal { text: flow::remove_entry(&text, span), with_key: entry.is_only });
+        }
+
+        let key = self.key_line(entry.key)?;
+        let end = (key + 1..self.end).find(|line| self.is_field(*line)).unwrap_or(self.end);
+        if self.dash_column(key).is_some() {
+            return self.remove_block_entry(key..end, entry);
+        }
+        if entry.is_only {
+            let text = self.remove_lines(|line| (key..end).contains(&line) && !is_aside(self.lines[line]));
+            return Some(Removal { text, with_key: true });
+        }
+
+        let offset = self.lines[..key].iter().map(|line| line.len()).sum();
+        let span = flow::find_list_entry(&text, offset, entry.index)?;
+        Some(Removal { text: flow::remove_entry(&text, span), with_key: false })
+    }
+
+    /// Returns the file without an entry of the block list in the lines `field`. Comment lines stay.
+    fn remove_block_entry(&self, field: Range<usize>, entry: &ListEntry) -> Option<Removal> {
+        let column = self.dash_column(field.start)?;
+        let is_start = |line: &usize| indent(self.lines[*line]) == column && is_element(self.lines[*line]);
+        let mut starts = field.clone().filter(is_start).skip(entry.index);
+        let span = starts.next()?..starts.next().unwrap_or(field.end);
+
+        // A tool that rewrote the entry may have dropped the marker from the key. An empty list means the same as none.
+        let is_verbatim = entry.item.as_ref().is_some_and(|item| {
+            let written = self.lines[span.clone()].iter().filter(|line| !is_aside(line));
+            written.map(|line| line.trim()).eq(item.lines().iter().map(|line| line.trim()))
+        });
+        let key_line = self.lines[field.start].trim_end();
+        let with_key = entry.is_only && (key_line.ends_with(CREATED) || !is_verbatim && !key_line.contains('#'));
+
+        let text = self.remove_lines(|line| {
+            span.contains(&line) && !is_aside(self.lines[line]) || with_key && line == field.start
+        });
+        Some(Removal { text, with_key })
+    }
+
+    /// Returns the file without some lines. A file without a final line ending is left without one.
+    fn remove_lines(&self, is_removed: impl Fn(usize) -> bool) -> String {
+        let mut text: String =
+            (0..self.lines.len()).filter(|line| !is_removed(*line)).map(|line| self.lines[line]).collect();
         if self.lines.last().is_some_and(|line| !line.ends_with('\n')) {
             text.truncate(body(&text).len());
         }
-        Some(Removal { text, with_key })
+        text
     }
 
     /// Returns whether a line begins a field.
     fn is_field(&self, line: usize) -> bool {
         let line = self.lines[line];
-        !is_aside(line) && indent(line) <= self.column && !is_element(line)
+        !is_aside(line)
+            && indent(line) <= self.column
+            && !is_element(line)
+            && !line.trim_start().starts_with([']', '}'])
     }
 
     /// Returns the line of a key, in any case and quoted or not.

@@ -249,12 +249,11 @@ fn keeps_a_key_the_user_wrote_when_its_only_item_goes() {
 }
 
 #[test]
-fn does_not_add_what_is_listed_in_another_spelling_nor_take_it_out() {
+fn finds_an_entry_in_another_spelling() {
     for line in ["- recovery/minio-a-1122", "- './recovery/minio-a-1122/'", "- \"recovery/minio-a-1122\" # mine"] {
-        let file = format!("components:\n{line}\n");
+        let file = format!("a: b\ncomponents:\n{line}\n");
         assert_eq!(insert(file.as_bytes(), &component()).unwrap(), file.as_bytes());
-        let failure = take_back(file.as_bytes(), &component().path).unwrap_err();
-        assert_eq!(failure.fact, "somebody changed `recovery/minio-a-1122` in `components` after leeward wrote it");
+        assert_eq!(take_back(file.as_bytes(), &component().path).unwrap().unwrap(), b"a: b\n");
     }
 }
 
@@ -279,4 +278,32 @@ fn quotes_what_would_change_the_structure_and_refuses_what_cannot_be_quoted() {
 fn takes_a_patch_back_though_components_are_in_flow_style() {
     let before = "components: [a]\npatches:\n- path: a\n";
     edits(&patch(), before, &format!("{before}{}\n", patch().lines().join("\n")));
+}
+
+#[test]
+fn removes_a_reformatted_entry() {
+    for (before, after) in [
+        ("components:  # added by leeward\n  - 'x'\n# next\na: b\n", "# next\na: b\n"),
+        ("components: # mine\n- x\na: b\n", "components: # mine\na: b\n"),
+        ("components:\n-   a\n-\n  x\n# about b\n-   b\n", "components:\n-   a\n# about b\n-   b\n"),
+        ("patches:\n- target:\n    kind: A\n\n  path: x\n  options: {}\n- path: b\n", "patches:\n\n- path: b\n"),
+        ("patches:\n- patch: |\n    - x\n- {path: x,\n  target: {}}\n", "patches:\n- patch: |\n    - x\n"),
+        ("components: [x]\r\na: b\r\n", "a: b\r\n"),
+        ("components: [\n  x,\n]\na: b\n", "a: b\n"),
+        ("components: [x, é]\n", "components: [é]\n"),
+        ("components: ['a,]', x] # b\n", "components: ['a,]'] # b\n"),
+        ("components:\n  [\n    a, # b, c\n    x,\n  ]\n", "components:\n  [\n    a, # b, c\n  ]\n"),
+        ("patches: [{path: a}, {target: {a: b, c: d}, path: x}]\n", "patches: [{path: a}]\n"),
+        ("{\n  \"a\": \"\\\"\",\n  \"components\": [\"x\"]\n}\n", "{\n  \"a\": \"\\\"\"\n}\n"),
+        ("# c\n---\n{components: [a, x, b], c: d}\n", "# c\n---\n{components: [a, b], c: d}\n"),
+    ] {
+        let edited = take_back(before.as_bytes(), "x").expect(before).unwrap();
+        assert_eq!(String::from_utf8_lossy(&edited), after);
+    }
+}
+
+#[test]
+fn never_advises_removing_an_entry_that_it_cannot_edit() {
+    let failure = take_back(b"components: &list\n- a\n- x\nother: *list\n", "x").unwrap_err();
+    assert!(failure.hint.unwrap().starts_with("keep the entry"));
 }
