@@ -17,6 +17,7 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::{FoundIncident, Stage};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
+use crate::model::yaml::has_same_values;
 use crate::plan::ClusterPlan;
 use crate::redact::secret_values;
 use crate::render::edit;
@@ -211,6 +212,15 @@ impl RootRecovery<'_> {
         if one.is_kept && edited != bytes {
             return Ok(None);
         }
+
+        // Rendering the same overlay again must not undo the work of a formatter.
+        let is_unchanged = overlay.files.iter().all(|(path, rendered)| {
+            self.files.read(path.as_str()).is_ok_and(|existing| has_same_values(&existing, rendered))
+        });
+        if one.is_kept && is_unchanged {
+            return Ok(Some(changes.clone()));
+        }
+
         let mut changes = without;
         changes.extend(overlay.files.into_iter().map(|(path, bytes)| (path, Some(bytes))));
         changes.insert(kustomization.clone(), Some(edited));

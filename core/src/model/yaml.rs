@@ -67,6 +67,12 @@ pub fn dump(text: &str) -> Result<Vec<Value>, Failure> {
     Ok(values)
 }
 
+/// Returns whether two files differ in formatting and comments at most.
+pub fn has_same_values(left: &[u8], right: &[u8]) -> bool {
+    let parse = |bytes| documents(std::str::from_utf8(bytes).ok()?).ok();
+    left == right || parse(left).is_some_and(|left| Some(left) == parse(right))
+}
+
 /// Returns how many spaces a line begins with.
 pub fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()

@@ -5,6 +5,7 @@ use crate::git::{Base, Commit, Landing, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
+use crate::model::yaml::has_same_values;
 
 /// The history of the base.
 #[derive(Clone, Copy)]
@@ -68,7 +69,7 @@ impl History<'_> {
             let Ok(current) = tree.read(file.as_str()) else {
                 return Ok(Some(format!("`{file}` is gone")));
             };
-            let holds = |bytes: &[u8]| bytes == &current[..];
+            let holds = |bytes: &[u8]| has_same_values(bytes, &current);
             let landing = self.repository.landing(&self.base.commit, file.as_str(), id, &holds)?;
             let Some(by) = newest(landing) else { continue };
             if self.is_render(&by, &files, id)? || self.was_written(folder, incident, &files, (file, &current))? {
@@ -98,7 +99,9 @@ impl History<'_> {
         let ours = self.repository.newest_ours(&self.base.commit, &incident.id)?;
         for commit in ours.into_iter().chain(landed) {
             let bytes = self.repository.tree(&commit)?.read(file.as_str());
-            if bytes.is_ok_and(|bytes| bytes[..] == *current) && self.is_render(&commit, files, &incident.id)? {
+            if bytes.is_ok_and(|bytes| has_same_values(&bytes, current))
+                && self.is_render(&commit, files, &incident.id)?
+            {
                 return Ok(true);
             }
         }

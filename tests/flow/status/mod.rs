@@ -171,7 +171,7 @@ fn branches_of_squashed_merges_propose_nothing() {
 #[test]
 fn an_overlay_that_was_changed_by_hand_is_rendered_again() {
     let world = merged();
-    world.replace(&format!("{OVERLAY}/backup-patch.yaml"), "# daily moves", "# daily moves, by hand:");
+    world.replace(&format!("{OVERLAY}/backup-patch.yaml"), "us-east-1", "eu-north-1");
     world.commit("tweak");
     assert_standing(
         &world,
@@ -197,7 +197,7 @@ fn an_edit_that_was_taken_back_is_none() {
         world
     };
     for world in [merged_by(&["--ff-only"]), merged_by(&["--squash"])] {
-        world.replace(&format!("{OVERLAY}/backup-patch.yaml"), "# daily moves", "# daily moves, by hand:");
+        world.replace(&format!("{OVERLAY}/backup-patch.yaml"), "us-east-1", "eu-north-1");
         world.commit("tweak");
         assert_eq!(standing(&world, &[]).1[0][0], "edited");
         world.git(&["revert", "--no-edit", "HEAD"]);
