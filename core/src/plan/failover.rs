@@ -119,6 +119,7 @@ fn move_schedule(
     let original = if is_planned { &was.name } else { schedule::original(&was.name, &subject.history) };
     let now = if is_planned { was.name.clone() } else { schedule::renamed(original, &request.incident) };
     if !is_planned {
+        schedule::check_length(&was.name)?;
         schedule::check_name(&now, &schedule::taken(&subject.bare.backup, &subject.history))?;
     }
     let mut retention_was = Value::Null;

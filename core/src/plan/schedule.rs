@@ -13,7 +13,22 @@ pub(super) fn original<'a>(name: &'a str, history: &'a [Incident]) -> &'a str {
 
 /// Returns the name of a schedule in an incident.
 pub(super) fn renamed(original: &str, incident: &IncidentId) -> String {
-    format!("{original}-{incident}")
+    let limit = SCHEDULE_NAME_MAX - incident.as_str().len() - 1;
+    format!("{}-{incident}", shorten_name(original, limit))
+}
+
+/// Returns `name` if it has at most `limit` bytes, or else its start and a checksum.
+///
+/// Dropping the suffixes of earlier incidents instead could repeat a name by which the operator still counts old backups.
+pub(super) fn shorten_name(name: &str, limit: usize) -> String {
+    if name.len() <= limit {
+        return name.to_owned();
+    }
+
+    let checksum = format!("-{:08x}", crc32fast::hash(name.as_bytes()));
+    let start = &name[..name.floor_char_boundary(limit.saturating_sub(checksum.len()))];
+    let words = start.rsplit_once('-').map_or(start, |(words, _)| words);
+    format!("{words}{checksum}")
 }
 
 /// Returns the names that backups are counted by already: those of the cluster's schedules, and those of schedules that
@@ -24,15 +39,20 @@ pub(super) fn taken<'a>(backup: &'a Backup, history: &'a [Incident]) -> Vec<&'a 
     backup.schedules.iter().map(|schedule| schedule.name.as_str()).chain(moved).collect()
 }
 
-/// Refuses a new name that is too long or taken.
-pub(super) fn check_name(name: &str, taken: &[&str]) -> Result<(), Finding> {
+/// Refuses a schedule that has never run because its name is too long. A shortened name would start it.
+pub(super) fn check_length(name: &str) -> Result<(), Finding> {
     if name.len() > SCHEDULE_NAME_MAX {
         let fact = format!(
             "schedule name `{name}` has {} characters, but the operator runs only names up to {SCHEDULE_NAME_MAX}",
             name.len()
         );
-        return Err(Finding::refuse("schedule-name-long", fact).hint("--incident ID"));
+        return Err(Finding::refuse("schedule-name-long", fact).hint("shorten the name of the schedule"));
     }
+    Ok(())
+}
+
+/// Refuses a new name that is taken.
+pub(super) fn check_name(name: &str, taken: &[&str]) -> Result<(), Finding> {
     if taken.contains(&name) {
         let fact = format!(
             "schedule name `{name}` is taken: the operator prunes by name, and would delete backups on both storages"

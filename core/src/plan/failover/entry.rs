@@ -4,6 +4,7 @@
 use serde_json::{Map, Value, json};
 
 use super::super::request::Subject;
+use super::super::schedule::shorten_name;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
@@ -107,10 +108,10 @@ impl<'a> Place<'a> {
         match self {
             Self::S3(target, path) => {
                 let value = s3_value(target, &format!("{path}/{part}"), failed);
-                checked(Storage { name: format!("{}-{part}", target.name), value })
+                checked(Storage { name: entry_name(&target.name, part), value })
             }
             Self::Listed(storage) if storage.kind() == "s3" => {
-                checked(Storage { name: format!("{}-{part}", storage.name), value: below(storage, part) })
+                checked(Storage { name: entry_name(&storage.name, part), value: below(storage, part) })
             }
             _ => Err(Finding::refuse(
                 "pitr-filesystem",
@@ -118,6 +119,14 @@ impl<'a> Place<'a> {
             )),
         }
     }
+}
+
+/// Returns `TARGET-PART`. The part is shortened if that makes the name fit into a DNS label.
+fn entry_name(target: &str, part: &str) -> String {
+    const DNS_LABEL_MAX: usize = 63;
+
+    let name = format!("{target}-{}", shorten_name(part, DNS_LABEL_MAX.saturating_sub(target.len() + 1)));
+    if name.len() <= DNS_LABEL_MAX { name } else { format!("{target}-{part}") }
 }
 
 /// Refuses a target that the base does not have. Says where it is, or which one was most likely meant.

@@ -11,13 +11,10 @@ fn retention(text: &str) -> Case {
 
 #[test]
 fn refuses_names_that_are_too_long_or_taken() {
-    let case =
-        Case::failover().ask(|request| request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap());
-    let base = "schedule: [{name: a-schedule-with-a-long-name-of-its-own, schedule: 0 0 * * *, storageName: \
-        minio-a}]";
-    case.base(base).says(
+    let name = "a".repeat(58);
+    Case::failover().base(&format!("schedule: [{{name: {name}, schedule: 0 0 * * *, storageName: minio-a}}]")).says(
         "schedule-name-long",
-        "refuse: schedule name `a-schedule-with-a-long-name-of-its-own-a-quite-long-incident-id` has 63 characters, but the operator runs only names up to 57\n  hint: --incident ID",
+        &format!("refuse: schedule name `{name}` has 58 characters, but the operator runs only names up to 57\n  hint: shorten the name of the schedule"),
     );
     let base = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: daily-inc1, \
         schedule: 1 1 * * *, storageName: archive}]";
@@ -182,4 +179,23 @@ fn says_that_lifecycle_rules_go_on() {
         "bucket-lifecycle",
         "note: not checked: lifecycle rules on the bucket of `minio-a` would go on deleting old backups while no new ones arrive",
     );
+}
+
+#[test]
+fn shortened_names_fit_and_stay_distinct() {
+    let stem = "a".repeat(56);
+    let base = format!(
+        "schedule: [{{name: {stem}1, schedule: 0 0 * * *, storageName: minio-a}}, \
+        {{name: {stem}2, schedule: 0 0 * * 0, storageName: minio-a}}]"
+    );
+    let case =
+        Case::failover().ask(|request| request.incident = IncidentId::parse("a-quite-long-incident-id").unwrap());
+
+    let plan = case.base(&base).plan();
+
+    assert!(!plan.is_refused(), "{:?}", plan.findings);
+    let schedules = &plan.desired.schedules;
+    assert!(schedules.iter().all(|schedule| schedule.name.len() <= 57 && schedule.storage.len() <= 63));
+    assert_ne!(schedules[0].name, schedules[1].name);
+    assert_ne!(schedules[0].storage, schedules[1].storage);
 }

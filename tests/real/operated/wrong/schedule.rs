@@ -50,7 +50,7 @@ pub(super) fn one_name(bed: &Bed) {
 pub(super) fn long(bed: &Bed) {
     let bench = Bench::ready(bed, &json!({"pitr": {"enabled": false}}));
     let (fits, long) = ("a".repeat(57), "b".repeat(58));
-    let base = json!({"schedule": [schedule(&"a".repeat(50), "* * * * *", "minio")]});
+    let base = json!({"schedule": [schedule(&long, "* * * * *", "minio")]});
     bench.refuses(&base, &[&STORAGE[..], &["--to", "minio-b"]].concat(), "schedule-name-long");
     bench.patch(
         &json!({"schedule": [schedule(&fits, "* * * * *", "minio"), schedule(&long, "* * * * *", "minio-binlogs")]}),
