@@ -162,6 +162,7 @@ fn at_resume(context: &Context) -> Vec<Finding> {
     findings.extend(unproven(context));
     findings.extend(assumed_binlogs(context));
     findings.extend(unlike(context));
+    findings.extend(check_rotated_bucket(context));
     findings.extend(timeout(context));
     findings.extend(binlog_place(context, Level::Warn));
     findings.extend(resources(context, Level::Refuse));
@@ -215,18 +216,46 @@ fn assumed_binlogs(context: &Context) -> Option<Finding> {
 fn unlike(context: &Context) -> Option<Finding> {
     let backup = &context.desired.backup;
     let to = &context.desired.incident.to;
+
+    // A rotation changes only the Secret: the collector has already worked with its own bucket and TLS settings.
+    let is_rotation = context.desired.incident.action == Action::Rotate;
     let (proven, binlogs) = (backup.storages.get(to.storages.first()?)?, backup.storages.get(backup.pitr_on()?)?);
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
     let parts = [
         ("endpoint", "s3.endpointUrl", proven.endpoint() == binlogs.endpoint()),
-        ("bucket", "s3.bucket", proven.bucket() == binlogs.bucket()),
+        ("bucket", "s3.bucket", is_rotation || proven.bucket() == binlogs.bucket()),
         ("Secret", "s3.credentialsSecret", proven.credentials_secret() == binlogs.credentials_secret()),
-        ("verifyTLS", "verifyTLS", proven.verifies_tls() == binlogs.verifies_tls()),
-        ("caBundle", "s3.caBundle", ca(proven) == ca(binlogs)),
+        ("verifyTLS", "verifyTLS", is_rotation || proven.verifies_tls() == binlogs.verifies_tls()),
+        ("caBundle", "s3.caBundle", is_rotation || ca(proven) == ca(binlogs)),
     ];
     let (part, field, _) = parts.into_iter().find(|(_, _, is_same)| !is_same)?;
     let fact = format!("{part} of `{}` differs from that of `{}`, where a backup succeeded", binlogs.name, proven.name);
     Some(Finding::refuse("binlogs-unlike-backups", fact).hint(format!("storages.{}.{field}", binlogs.name)))
+}
+
+/// Warns if new keys were proven in another bucket than that of the binlogs, where they may lack permissions.
+fn check_rotated_bucket(context: &Context) -> Option<Finding> {
+    let incident = &context.desired.incident;
+    let backup = &context.desired.backup;
+    let binlogs = backup.storages.get(&incident.to.binlogs).filter(|_| incident.action == Action::Rotate)?;
+
+    let is_same_bucket =
+        |name: &String| backup.storages.get(name).is_some_and(|storage| storage.bucket() == binlogs.bucket());
+    let is_proven = match &context.subject.proof {
+        Proof::Verdict { storage, .. } | Proof::Seen { storage, .. } => is_same_bucket(storage),
+        Proof::Word | Proof::Refuted { .. } => incident.to.storages.iter().all(is_same_bucket),
+    };
+    if is_proven {
+        return None;
+    }
+
+    let fact = format!(
+        "no backup is known to have used Secret `{}` in the bucket of `{}`: if its keys are refused there, the binlog collector stops every backup",
+        incident.to.target, binlogs.name
+    );
+    let cluster = quoted(&context.subject.current.id.to_string());
+    let hint = format!("leeward diagnose --cluster {cluster} --context NAME --probe --read-secrets --write-probe");
+    Some(Finding::warn("binlogs-unproven", fact).hint(hint))
 }
 
 /// Returns whether the place for binlogs has no keys: backups can use the node's role, the collector cannot (docs/operator.md 8).
@@ -240,6 +269,8 @@ fn without_keys(context: &Context, level: Level) -> Option<Finding> {
 
 /// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md 12.11).
 fn timeout(context: &Context) -> Option<Finding> {
+    context.desired.backup.pitr_on()?;
+
     let number = |field: &str| context.desired.backup.pitr.value.get(field).and_then(Value::as_f64);
     if context.subject.rules.has(Quirk::HurriesCollector) {
         let seconds = number("timeBetweenUploads").unwrap_or(SPAN_DEFAULT);
