@@ -166,6 +166,14 @@ impl Storage {
         (!bucket.is_empty()).then(|| format!("{}/{bucket}{slash}{prefix}", self.endpoint()))
     }
 
+    /// Returns whether the storage has a bucket, a container or a volume claim.
+    pub fn has_location(&self) -> bool {
+        match self.kind() {
+            "filesystem" => self.value.pointer("/volume/persistentVolumeClaim").is_some(),
+            _ => self.place().is_some(),
+        }
+    }
+
     /// Returns the Secret with the keys.
     pub fn credentials_secret(&self) -> Option<&str> {
         self.text("credentialsSecret")

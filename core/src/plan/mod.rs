@@ -12,6 +12,7 @@ mod failback;
 mod failover;
 mod guard;
 mod incident;
+mod locations;
 mod name_shared;
 mod place_shared;
 mod protect;
@@ -121,7 +122,7 @@ pub fn plan(request: &Request, subjects: Vec<Subject>, others: &[Cluster]) -> Pl
 fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
     match desired(request, &subject) {
         Ok(desired) => {
-            let findings = match request.stage {
+            let mut findings = match request.stage {
                 Stage::Cleanup => cleanup::findings(&subject, &desired),
                 Stage::Failback => {
                     let again = retention::counted_again(&subject, &desired);
@@ -131,6 +132,7 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
                     guard::check(&guard::Context { request, subject: &subject, desired: &desired })
                 }
             };
+            locations::require_locations(&desired.backup, &mut findings);
             let incident = Some(desired.incident);
             let current = &subject.current.backup;
             let effect =

@@ -89,7 +89,9 @@ fn prove_block(claim: &Claim, plan: &ClusterPlan, found: &Value) -> Result<(), B
     if let Some(name) = missing_storage(&backup) {
         return Err(at(CONDITIONS[1], &format!("/storages/{name}"), None, None));
     }
-    if let Some(storage) = backup.storages.values().find(|storage| backup.uses(&storage.name) && !has_place(storage)) {
+    if let Some(storage) =
+        backup.storages.values().find(|storage| backup.uses(&storage.name) && !storage.has_location())
+    {
         return Err(at(CONDITIONS[2], &format!("/storages/{}", storage.name), None, Some(&storage.value)));
     }
     if let Some(secret) = unknown_secret(claim, plan, &backup) {
@@ -105,14 +107,6 @@ fn prove_block(claim: &Claim, plan: &ClusterPlan, found: &Value) -> Result<(), B
 fn missing_storage(backup: &Backup) -> Option<&str> {
     let mut named = backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.pitr_on());
     named.find(|name| !backup.storages.contains_key(*name))
-}
-
-/// Returns whether a storage says where bytes go.
-fn has_place(storage: &Storage) -> bool {
-    match storage.kind() {
-        "filesystem" => storage.value.pointer("/volume/persistentVolumeClaim").is_some(),
-        _ => storage.place().is_some(),
-    }
 }
 
 /// Returns a Secret of the block that nobody vouches for.

@@ -13,10 +13,10 @@ fn refuses_a_listed_storage_without_a_bucket() {
 }
 
 #[test]
-fn warns_about_another_storage_without_a_bucket() {
+fn refuses_another_storage_without_a_bucket() {
     Case::failover().base("storages: {archive: {s3: {bucket: /}}}").says(
         "bucket-empty",
-        "warn: storage `archive` has no bucket: the operator writes the backup into the pod and reports success\n  hint: storages.archive.s3.bucket",
+        "refuse: storage `archive` has no bucket below `s3`, and backups would still go there\n  hint: storages.archive.s3.bucket",
     );
 }
 

@@ -1,0 +1,26 @@
+//! Refuses a plan that leaves backups on a storage without a location. No build of it could pass the proof.
+
+use crate::model::backup::Backup;
+use crate::model::finding::{Finding, Level};
+
+/// Adds a refusal for each storage in use that has no bucket, container or volume claim, unless the plan is refused already.
+pub(super) fn require_locations(backup: &Backup, findings: &mut Vec<Finding>) {
+    if findings.iter().any(|finding| finding.level == Level::Refuse) {
+        return;
+    }
+
+    for storage in backup.storages.values().filter(|storage| backup.uses(&storage.name) && !storage.has_location()) {
+        let (missing, field) = match storage.kind() {
+            "s3" => ("bucket below `s3`", "s3.bucket"),
+            "azure" => ("container below `azure`", "azure.container"),
+            "filesystem" => ("volume claim", "volume.persistentVolumeClaim"),
+            _ => ("known `type`, and therefore no bucket", "type"),
+        };
+        let fact = format!("storage `{}` has no {missing}, and backups would still go there", storage.name);
+        let refusal = Finding::refuse("bucket-empty", fact).hint(format!("storages.{}.{field}", storage.name));
+
+        // The refusal replaces a guard's warning about the same field.
+        findings.retain(|finding| finding.id != refusal.id || finding.hint != refusal.hint);
+        findings.push(refusal);
+    }
+}
