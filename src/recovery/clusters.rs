@@ -98,8 +98,11 @@ fn named<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluster>>, Failure> 
     // `--all --storage` adds clusters to an incident.
     let goes_by_incident = incident.incident.is_some() || incident.stage != Stage::Protect && flags.storage.is_none();
     if named.is_empty() && goes_by_incident && !(flags.all && flags.storage.is_some()) {
-        let asked: BTreeSet<ClusterId> =
-            state.asked_incidents().into_iter().map(|incident| incident.cluster.id()).collect();
+        let asked: BTreeSet<&ClusterId> = state
+            .asked_incidents()
+            .into_iter()
+            .filter_map(|incident| Some(&state.find_cluster(incident)?.id))
+            .collect();
         named = state.clusters.iter().filter(|cluster| asked.contains(&cluster.id)).collect();
     }
     if named.is_empty() && !flags.all && state.clusters.len() == 1 {

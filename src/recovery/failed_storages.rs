@@ -18,7 +18,7 @@ type Place = (String, Option<String>);
 /// Returns the storages that other open incidents left, each with its incident.
 pub(super) fn left<'a>(state: &BaseState, found: &'a Found) -> Vec<(LeftStorage, &'a Incident)> {
     let place = |incident: &Incident, name: &String| -> Option<Place> {
-        let storage = state.cluster(&incident.cluster.id())?.backup.storages.get(name)?;
+        let storage = state.find_cluster(incident)?.backup.storages.get(name)?;
         Some((storage.endpoint(), storage.bucket().map(str::to_owned)))
     };
     // When backups moved to each place last: the return of one that had failed was proven then.

@@ -13,7 +13,7 @@ use crate::cli::IncidentArgs;
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Cause, Incident, Stage};
+use crate::model::incident::{Action, Cause, ClusterName, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::shell::quoted;
 use crate::model::target::Target;
@@ -44,6 +44,26 @@ pub(super) struct Found {
 }
 
 impl BaseState<'_> {
+    /// Returns the cluster of an incident, if the base still has it.
+    pub(super) fn find_cluster(&self, incident: &Incident) -> Option<&Cluster> {
+        self.clusters_of(&incident.cluster.id().root).iter().find(|cluster| incident.cluster.names(&cluster.id))
+    }
+
+    /// Returns the refusal for a merged incident whose root builds, but no longer has the recorded cluster.
+    pub(super) fn renamed_cluster_error(&self) -> Option<Failure> {
+        let asked = self.request.incident.incident.as_ref();
+        let found = self.incidents.iter().find(|found| {
+            asked.is_none_or(|id| *id == found.incident.id)
+                && self.roots.contains_key(&found.incident.cluster.id().root)
+                && self.find_cluster(&found.incident).is_none()
+        })?;
+
+        let Incident { id, cluster, .. } = &found.incident;
+        let fact = format!("incident `{id}` is for `{}`, but its root no longer has this cluster", cluster.shown());
+        let hint = format!("if its name or namespace changed, correct `cluster` in {}/incident.yaml", found.folder);
+        Some(refused(fact).hint(hint))
+    }
+
     /// Returns the incidents in the base.
     pub(super) fn incidents_in_base(&self) -> impl Iterator<Item = &Incident> {
         self.incidents.iter().map(|found| &found.incident)
@@ -144,9 +164,10 @@ fn is_same(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
 /// Refuses to leave out clusters that the branch recovers already: their overlays would go from it.
 fn refuse_partial(state: &BaseState, branches: &Branches, branch: &str, chosen: &[Choice]) -> Result<(), Failure> {
     let of_branch = branches.open.iter().filter(|(name, _)| name == branch).map(|(_, incident)| incident);
-    let ids: BTreeSet<&ClusterId> = chosen.iter().map(|choice| &choice.cluster).collect();
+    let ids: BTreeSet<ClusterId> =
+        chosen.iter().flat_map(|choice| ClusterName::matching_ids(&choice.cluster)).collect();
     // A cluster that is gone from a base that was read whole has nothing left to recover.
-    let is_there = |incident: &&Incident| !state.is_whole || state.cluster(&incident.cluster.id()).is_some();
+    let is_there = |incident: &&Incident| !state.is_whole || state.find_cluster(incident).is_some();
     let left: Vec<String> = of_branch
         .filter(|incident| !ids.contains(&incident.cluster.id()))
         .filter(is_there)

@@ -118,11 +118,12 @@ fn of_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<Option<Outage
     // Backups that an incident moved to volumes can move on to S3: that is another incident.
     open.retain(|incident| wanted.is_none_or(|wanted| incident.action == wanted));
     let ids: BTreeSet<&ClusterId> = clusters.iter().map(|cluster| &cluster.id).collect();
-    open.retain(|incident| ids.contains(&incident.cluster.id()));
+    open.retain(|incident| state.find_cluster(incident).is_some_and(|cluster| ids.contains(&cluster.id)));
     let Some(first) = open.first() else {
         let fact = "no merged incident has point-in-time recovery to turn on again: merge stage protect first";
         return match state.request.incident.stage {
             Stage::Protect => Ok(None),
+            _ if let Some(failure) = state.renamed_cluster_error() => Err(failure),
             Stage::Resume => Err(usage(fact).hint("leeward status")),
             Stage::Failback | Stage::Cleanup => Err(none_merged()),
         };

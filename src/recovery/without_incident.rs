@@ -11,7 +11,7 @@ use crate::failure::{Kind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::model::incident::{FoundIncident, Stage};
+use crate::model::incident::{ClusterName, FoundIncident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::render::edit;
@@ -78,10 +78,11 @@ impl BaseState<'_> {
         chosen: &BTreeSet<ClusterId>,
     ) -> anyhow::Result<BaseWithoutIncident<'_>> {
         let roots: BTreeSet<&RepoPath> = chosen.iter().map(|cluster| &cluster.root).collect();
+        let recorded_ids: BTreeSet<ClusterId> = chosen.iter().flat_map(ClusterName::matching_ids).collect();
         let mut changes = self.created.clone();
         for standing in self.incidents.iter().filter(|standing| standing.incident.id == id.as_str()) {
             let patch = standing.folder.join(FILES[0])?;
-            let is_chosen = chosen.contains(&standing.incident.cluster.id());
+            let is_chosen = recorded_ids.contains(&standing.incident.cluster.id());
             let is_below = |root: &RepoPath| root.as_str() != standing.incident.cluster.root && roots.contains(root);
             if is_chosen || stage == Stage::Protect && self.readers.above([&patch]).iter().any(is_below) {
                 let kustomization = self.kustomization(&RepoPath::parse(&standing.incident.cluster.root)?)?;

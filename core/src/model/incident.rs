@@ -122,19 +122,40 @@ impl ClusterName {
         ClusterId { root: RepoPath::parse(&self.root).unwrap_or_default(), namespace, name: self.name.clone() }
     }
 
-    /// Returns the long name, as `--cluster` takes it.
+    /// Returns the long name, as `--cluster` takes it. An unknown namespace is left out, since Git may have it by now.
     pub fn shown(&self) -> String {
-        self.id().to_string()
+        let id = self.id();
+        if id.namespace.is_some() { id.to_string() } else { format!("{}:{}", id.root, id.name) }
     }
 
-    /// Returns whether `[ROOT:][NAMESPACE/]NAME` names it.
+    /// Returns whether `[ROOT:][NAMESPACE/]NAME` names it. An unknown namespace matches any.
     pub fn is_named(&self, text: &str) -> bool {
-        self.id().is_named(text)
+        let without_root = text.split_once(':').map_or(text, |(_, rest)| rest);
+        let mut id = self.id();
+        id.namespace = id.namespace.or_else(|| Some(without_root.split_once('/')?.0.to_owned()));
+        id.is_named(text)
     }
 
-    /// Returns whether this names a cluster.
+    /// Returns whether the incident belongs to a cluster.
     pub fn names(&self, id: &ClusterId) -> bool {
-        self.id() == *id
+        Self::matching_ids(id).contains(&self.id())
+    }
+
+    /// Returns the ids that an incident of a cluster can have recorded, for look-ups in sets and maps.
+    ///
+    /// An incident that was opened before Git had the namespace matches any namespace, as the target of its patch does.
+    pub fn matching_ids(id: &ClusterId) -> [ClusterId; 2] {
+        [id.clone(), ClusterId { namespace: None, ..id.clone() }]
+    }
+
+    /// Returns whether two incidents belong to one cluster, even if it was upgraded or got a namespace between them.
+    pub fn is_same_cluster(&self, other: &Self) -> bool {
+        self.names(&other.id()) || other.names(&self.id())
+    }
+
+    /// Returns a key that all incidents of a cluster share. Clusters in different namespaces can share it too.
+    pub fn group_key(&self) -> ClusterId {
+        ClusterId { namespace: None, ..self.id() }
     }
 }
 
@@ -210,7 +231,7 @@ impl Incident {
         let has_waited = earlier.action == Action::Move && !earlier.has_moved();
         let homes = earlier.homes();
         let is_left = |storage| homes.contains(storage) || has_waited && earlier.from.storages.contains(storage);
-        self.cluster == earlier.cluster
+        self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
             && (self.action == Action::Rotate || self.has_moved())

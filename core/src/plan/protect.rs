@@ -113,7 +113,11 @@ pub(super) fn incident(request: &Request, subject: &Subject, affected: &Affected
         opened_at: request.opened_at.clone(),
         cluster: ClusterName {
             root: bare.id.root.as_str().to_owned(),
-            namespace: bare.id.namespace.clone().unwrap_or_default(),
+            // Branches and verdicts know a merged incident by the namespace that it recorded.
+            namespace: match &subject.incident_in_base {
+                Some(opened) => opened.cluster.namespace.clone(),
+                None => bare.id.namespace.clone().unwrap_or_default(),
+            },
             name: bare.id.name.clone(),
             cr_version: bare.cr_version.clone().unwrap_or_default(),
         },

@@ -26,7 +26,7 @@ use crate::model::backup::{Backup, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, ClusterName, Incident, Stage};
 use crate::recovery::bounds;
 use crate::redact;
 use crate::report::{ClockReport, FindingLine, IncidentLine, ProposedLine, Standing, StatusReport};
@@ -60,7 +60,8 @@ fn read(args: &StatusArgs, now: Timestamp) -> anyhow::Result<(StatusReport, Opti
     sites.judge(&mut rows);
     // A later incident goes when backups come home.
     let home: BTreeSet<ClusterId> = rows.iter().filter(|row| row.is_in_base()).filter_map(Row::came_home).collect();
-    let is_left = |row: &Row| row.incident.as_ref().is_none_or(|incident| !home.contains(&incident.cluster.id()));
+    let is_home = |name: &ClusterName| ClusterName::matching_ids(&name.id()).iter().any(|id| home.contains(id));
+    let is_left = |row: &Row| row.incident.as_ref().is_none_or(|incident| !is_home(&incident.cluster));
     rows.retain(|row| row.standing != Standing::TakenOut || is_left(row));
     findings.extend(sites.reverted(&mut rows));
     // What went without breaking anything is over too.
@@ -179,7 +180,7 @@ impl Status<'_> {
                 &incident.from.storages
             },
             bucket: BucketRules { lifecycle_days, lock_days },
-            replaced: replaced(row, incident, &backup, self.standing.get(&incident.cluster.id())),
+            replaced: replaced(row, incident, &backup, self.standing.get(&incident.cluster.group_key())),
             is_paused: cluster.is_paused,
             live: live.map(|(_, live)| live),
             ..ClockFacts::of_git(self.now, &backup, told.unwrap_or_else(expiry))
@@ -191,7 +192,8 @@ impl Status<'_> {
 /// Returns the schedules that an incident replaced when it was merged. An earlier one of `all` incidents of the cluster may
 /// have renamed them before.
 fn replaced(row: &Row, incident: &Incident, backup: &Backup, all: Option<&Vec<Incident>>) -> Vec<Replaced> {
-    let is_earlier = |other: &&Incident| other.cluster == incident.cluster && other.opened_at < incident.opened_at;
+    let is_earlier =
+        |other: &&Incident| other.cluster.is_same_cluster(&incident.cluster) && other.opened_at < incident.opened_at;
     let name = |was: &str| {
         let earlier = all.into_iter().flatten().filter(is_earlier).max_by(|a, b| a.opened_at.cmp(&b.opened_at));
         let moved = earlier.and_then(|earlier| earlier.schedules.iter().find(|moved| moved.was == was));

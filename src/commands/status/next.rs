@@ -40,7 +40,9 @@ pub(super) fn command(
         }
         // Whether the storage works again decides what follows.
         Standing::TakenOut => row.reverted.as_ref().map(|incident| {
-            let cluster = cluster.map_or_else(|| incident.cluster.id().short(), str::to_owned);
+            let name = &incident.cluster;
+            let recorded = if name.namespace.is_empty() { name.shown() } else { name.id().short() };
+            let cluster = cluster.map_or(recorded, str::to_owned);
             live(Command::new("diagnose").flag("--cluster", Some(&cluster)), args)
         }),
         Standing::ClusterGone => None,

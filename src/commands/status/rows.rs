@@ -69,7 +69,7 @@ pub(super) fn gather(
     rows.extend(search.taken_out(&known)?.into_iter().filter(is_told));
     let mut standing: BTreeMap<ClusterId, Vec<Incident>> = BTreeMap::new();
     for incident in rows.iter().filter(|row| row.is_in_base()).filter_map(|row| row.incident.as_ref()) {
-        standing.entry(incident.cluster.id()).or_default().push(incident.clone());
+        standing.entry(incident.cluster.group_key()).or_default().push(incident.clone());
     }
     supersede(&mut rows, &standing);
     let opened = |row: &Row| row.incident.as_ref().map(|incident| incident.opened_at.clone());
@@ -83,7 +83,7 @@ pub(super) fn gather(
 fn supersede(rows: &mut [Row], standing: &BTreeMap<ClusterId, Vec<Incident>>) {
     for row in rows.iter_mut().filter(|row| row.is_in_base()) {
         let Some(own) = &row.incident else { continue };
-        let moved_on = standing[&own.cluster.id()].iter().filter(|later| later.moved_on_from(own));
+        let moved_on = standing[&own.cluster.group_key()].iter().filter(|later| later.moved_on_from(own));
         if let Some(later) = moved_on.max_by(|a, b| a.opened_at.cmp(&b.opened_at)) {
             let did = match later.action {
                 Action::Rotate => "changed the keys".to_owned(),

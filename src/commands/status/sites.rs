@@ -83,10 +83,10 @@ impl Sites {
 
     /// Returns how the cluster of an incident is called: short while that is unique among incidents.
     pub(super) fn shown(&self, incident: &Incident) -> String {
-        let name = &incident.cluster;
-        let is_own = usize::from(self.cluster(incident).is_some());
-        let others = self.namesakes.get(&place(&name.id())).is_some_and(|count| *count > is_own);
-        if others { name.shown() } else { name.id().short() }
+        let cluster = self.cluster(incident);
+        let id = cluster.map_or_else(|| incident.cluster.id(), |cluster| cluster.id.clone());
+        let others = self.namesakes.get(&place(&id)).is_some_and(|count| *count > usize::from(cluster.is_some()));
+        if others { id.to_string() } else { id.short() }
     }
 
     /// Returns a warning for each stage that somebody removed from the base, if that broke something. If it broke nothing, the

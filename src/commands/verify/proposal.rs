@@ -94,7 +94,7 @@ impl Proposal {
         let merged = Merged { base: base.name.clone(), branch, state: became };
         let bounds = bounds(repository, &base.commit, (&file.folder, &file.incident))?;
         let homes = file.incident.homes();
-        let of_cluster = moves.iter().filter(|one| one.cluster == file.incident.cluster);
+        let of_cluster = moves.iter().filter(|one| one.cluster.is_same_cluster(&file.incident.cluster));
         let left = of_cluster.flat_map(|one| one.old_homes().into_iter().map(|storage| (storage, one.id.clone())));
         let (left, first) = (left.collect(), first(&moves, &file.incident));
         Ok(Self { base, homes, left, first, standing: file, stage, merged, bounds })
@@ -140,7 +140,7 @@ impl Branch {
 fn first(moves: &[Incident], incident: &Incident) -> String {
     let is_before = |one: &&Incident| {
         one.action.is_outage()
-            && one.cluster == incident.cluster
+            && one.cluster.is_same_cluster(&incident.cluster)
             && one.opened_at < incident.opened_at
             && incident.starts_at(one)
     };
