@@ -1,0 +1,48 @@
+//! Reads a manifest file without a kustomization, as kubectl and Argo CD do.
+
+use serde_json::Value;
+
+use super::budget::Budget;
+use super::error::BuildError;
+use super::options::Limits;
+use super::{documents, json};
+
+/// Returns the non-empty documents of the file at `path`, with lists replaced by their items.
+///
+/// Scalars follow YAML 1.1, so an unquoted `yes` is a boolean. In a kustomize build it is a string.
+///
+/// # Errors
+///
+/// Fails if the file is not valid YAML or JSON, or exceeds a limit.
+pub fn read_manifest(path: &str, bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
+    read_documents(bytes).map_err(|error| error.at(path))
+}
+
+fn read_documents(bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
+    let limits = Limits::default();
+    let budget = Budget::new(&limits);
+    let text = documents::text_of(bytes)?;
+
+    let mut objects = Vec::new();
+    for document in documents::split(&text)? {
+        flatten_lists(json::read(document.as_bytes(), false, &budget)?, &mut objects);
+    }
+    Ok(objects)
+}
+
+fn flatten_lists(mut value: Value, objects: &mut Vec<Value>) {
+    if value.is_null() || value.as_object().is_some_and(serde_json::Map::is_empty) {
+        return;
+    }
+
+    let is_list = value["kind"].as_str().is_some_and(|kind| kind.ends_with("List"));
+    match value.get_mut("items").filter(|_| is_list) {
+        Some(Value::Array(items)) => {
+            for item in items.drain(..) {
+                flatten_lists(item, objects);
+            }
+        }
+        Some(Value::Null) => {}
+        _ => objects.push(value),
+    }
+}
