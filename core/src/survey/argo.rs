@@ -31,7 +31,7 @@ pub(super) fn claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             ["include", "exclude", "jsonnet"].iter().find(|name| directory.get(**name).is_some_and(is_given));
         let kustomize = source.get("kustomize").unwrap_or(&Value::Null);
         let is_recursive = directory.get("recurse") == Some(&Value::Bool(true));
-        let is_fixed = is_recursive || directory.get("jsonnet").is_some_and(is_given);
+        let is_fixed = is_recursive || narrowed_by.is_some();
         Some(DeployClaim {
             source: DeploySource::of_argo(source),
             path: text_field(source, "path")?,
