@@ -4,11 +4,10 @@ use std::time::Duration;
 
 use crate::build::{Builder, Built, Extent};
 use crate::cli::{BuilderArgs, LoadRestrictor};
-use crate::kustomize::files::{Entry, Files, Patched};
+use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
-use crate::recovery::clusters;
-use crate::render::overlay::created_kustomization;
+use crate::recovery::{build_manifests, clusters};
 use crate::survey::Root;
 
 /// Returns the builder that flags ask for.
@@ -30,7 +29,18 @@ pub(super) fn restrictor(restrictor: LoadRestrictor) -> Restrictor {
 /// # Errors
 /// As [`built`], and where a cluster cannot be read.
 pub(super) fn clusters_of(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
-    clusters(root, &built(files, root, builder)?.applied(root))
+    clusters(root, &build_clusters(files, root, builder)?.applied(root))
+}
+
+/// Builds a root in order to read its clusters. Other files of a plain folder cannot affect them, and are not read.
+///
+/// # Errors
+/// As [`Builder::build`].
+pub(super) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
+    match root.kustomization {
+        Some(_) => built(files, root, builder),
+        None => build_manifests(files, root, &root.cluster_manifests, builder),
+    }
 }
 
 /// Builds a root that the survey found; a folder of plain manifests as the controller applies it.
@@ -45,13 +55,8 @@ pub(super) fn built(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow
     for file in &root.manifests {
         // Folders with a kustomization of their own are roots of their own.
         if files.entry(file.as_str())? != Some(Entry::Folder) {
-            manifests.extend(file.below(&root.path).map(str::to_owned));
+            manifests.push(file.clone());
         }
     }
-    if manifests.is_empty() {
-        return Ok(Built::default());
-    }
-    let file = root.path.join("kustomization.yaml")?.as_str().to_owned();
-    let changes = [(file, Some(created_kustomization(&manifests)?))].into();
-    builder.build(&Patched { base: files, changes }, &root.path, root.restrictor, Extent::Whole)
+    build_manifests(files, root, &manifests, builder)
 }

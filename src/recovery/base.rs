@@ -9,10 +9,11 @@ use super::at_once::at_once;
 use super::branches::{self, Branches};
 use super::config::config;
 use super::left_out::Broken;
+use super::plain_folder::{Conversion, build_manifests, convert_root, is_refusal};
 use super::readers::Readers;
 use super::request::RecoveryRequest;
 use crate::build::{Builder, Built, BuiltObject, Extent};
-use crate::failure::{Failure, refused};
+use crate::failure::{Failure, hint_of, refused};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::{Entry, Files, Patched};
 use crate::kustomize::restrict::Restrictor;
@@ -23,8 +24,8 @@ use crate::model::incident::{FoundIncident, Incident};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::variable_in;
-use crate::render::overlay::created_kustomization;
-use crate::survey::{self, IncidentFile, Root, Survey, SurveyedTree};
+use crate::redact;
+use crate::survey::{self, CreatedKustomization, IncidentFile, Root, Survey, SurveyedTree};
 
 /// Changed files: new bytes, or `None` for a file that goes. Collected from root to root; nothing is written.
 pub(super) type Changes = BTreeMap<RepoPath, Option<Vec<u8>>>;
@@ -49,6 +50,8 @@ pub(super) struct BuiltRoot {
     pub built: Built,
     /// Where its clusters are among those of the base.
     clusters: Range<usize>,
+    /// Why this plain folder cannot get a kustomization. `built` then covers only the files with clusters.
+    conversion_refusal: Option<Failure>,
 }
 
 /// The base, surveyed and built.
@@ -107,10 +110,15 @@ impl<'a> BaseState<'a> {
         let surveyed = SurveyedTree::read(tree, &paths, &remotes)?;
         let deployed = surveyed.deployed()?;
         let named = named_roots(request);
-        let Survey { mut roots, findings, incidents } = match &named {
+        let Survey { mut roots, mut findings, incidents } = match &named {
             Some(named) => named_survey(&surveyed, (tree, &paths), &deployed, named)?,
             None => surveyed.survey()?,
         };
+        for root in &roots {
+            if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
+                findings.extend(created.check_complete(&surveyed)?);
+            }
+        }
         // It holds the text of every kustomization.
         drop(surveyed);
         let (incidents, strange) = found(&incidents, &roots)?;
@@ -154,8 +162,10 @@ impl<'a> BaseState<'a> {
             }
             match read.or_else(|error| state.without_overlays(&root).ok_or(error)) {
                 Ok(read) => {
+                    if read.conversion_refusal.is_none() {
+                        included.extend(root.manifests);
+                    }
                     state.add(read);
-                    included.extend(root.manifests);
                 }
                 Err(error) => state.broken.push(Broken { root, error }),
             }
@@ -169,7 +179,8 @@ impl<'a> BaseState<'a> {
     }
 
     /// Takes in a root with its clusters.
-    fn add(&mut self, ReadRoot { root, built, clusters, created, unset }: ReadRoot) {
+    fn add(&mut self, read: ReadRoot) {
+        let ReadRoot { root, built, clusters, created, conversion_refusal, unset } = read;
         self.unset.extend(unset);
         for cluster in &clusters {
             *self.namesakes.entry(cluster.id.short()).or_default() += 1;
@@ -178,7 +189,7 @@ impl<'a> BaseState<'a> {
         self.clusters.extend(clusters);
         self.created.extend(created);
         let clusters = first..self.clusters.len();
-        self.roots.insert(root.path.clone(), BuiltRoot { root, built, clusters });
+        self.roots.insert(root.path.clone(), BuiltRoot { root, built, clusters, conversion_refusal });
     }
 
     /// Returns a root that was built.
@@ -204,11 +215,15 @@ impl<'a> BaseState<'a> {
         near.filter(|found| found.incident.cluster.names(cluster)).collect()
     }
 
-    /// Returns why a cluster cannot change as the base is: its folder has no kustomization, and none was asked for.
+    /// Returns why a cluster cannot change as the base is: its folder has no kustomization, and gets none.
     pub(super) fn lacks_kustomization(&self, root: &RepoPath) -> Option<Failure> {
-        let BuiltRoot { root, .. } = self.roots.get(root)?;
+        let BuiltRoot { root, conversion_refusal, .. } = self.roots.get(root)?;
+        if conversion_refusal.is_some() {
+            return conversion_refusal.clone();
+        }
+
         let is_created = root.kustomization.as_ref().is_some_and(|file| self.created.contains_key(file));
-        let is_lacking = is_created && (!self.request.repository.create_kustomization || root.fixed_by.is_some());
+        let is_lacking = is_created && !self.request.repository.create_kustomization;
         is_lacking.then(|| Root { kustomization: None, ..root.clone() }.refusal())?
     }
 
@@ -254,6 +269,7 @@ pub(super) struct ReadRoot {
     clusters: Vec<Cluster>,
     /// The kustomization that a folder of plain manifests lacks.
     created: Changes,
+    conversion_refusal: Option<Failure>,
     /// A variable without a value.
     unset: Option<(RepoPath, Finding)>,
 }
@@ -261,19 +277,33 @@ pub(super) struct ReadRoot {
 impl ReadRoot {
     /// Builds a root and reads its clusters; a folder of plain manifests gets the kustomization that it lacks.
     pub(super) fn of(files: &dyn Files, builder: &Builder, mut root: Root) -> anyhow::Result<Self> {
-        let mut created = Changes::new();
-        if root.kustomization.is_none() {
-            let (path, bytes) = kustomization_for(&root)?;
-            created.insert(path.clone(), Some(bytes));
-            root.kustomization = Some(path);
+        if root.kustomization.is_some() {
+            let built = builder.build(files, &root.path, root.restrictor, Extent::Whole);
+            let built = built.map_err(|error| loosened(error, files, &root, builder))?;
+            return Self::from_build(root, built);
         }
-        let files = patched(files, &created);
-        let built = builder.build(&files, &root.path, root.restrictor, Extent::Whole);
-        let built = built.map_err(|error| loosened(error, &files, &root, builder))?;
+
+        match convert_root(files, &root, builder) {
+            Ok(Conversion { changes, built }) => {
+                root.kustomization = changes.keys().next().cloned();
+                Ok(Self { created: changes, ..Self::from_build(root, built)? })
+            }
+            // The clusters are still read, so that the report can name those that stay on the failed storage.
+            Err(error) if is_refusal(&error) => {
+                let fact = redact::text(&format!("{error:#}"));
+                let refusal = Failure { hint: hint_of(&error).map(str::to_owned), ..refused(fact) };
+                let built = build_manifests(files, &root, &root.cluster_manifests, builder).map_err(|_| error)?;
+                Ok(Self { conversion_refusal: Some(refusal), ..Self::from_build(root, built)? })
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn from_build(root: Root, built: Built) -> anyhow::Result<Self> {
         let unset = unset(&root, &built);
         let built = built.applied(&root);
         let clusters = clusters(&root, &built)?;
-        Ok(Self { root, built, clusters, created, unset })
+        Ok(Self { root, built, clusters, created: Changes::new(), conversion_refusal: None, unset })
     }
 }
 
@@ -300,20 +330,6 @@ fn named_survey(
         }
     }
     Ok(Survey { roots, findings: Vec::new(), incidents: survey::incidents(tree, paths)? })
-}
-
-/// Returns the kustomization that a folder of plain manifests lacks: it lists what is applied from there today.
-fn kustomization_for(root: &Root) -> anyhow::Result<(RepoPath, Vec<u8>)> {
-    if let Some(why) = &root.manifests_unsure {
-        let by_hand = || {
-            refused(format!("cannot tell what is applied from `{}` today: {why}", root.path))
-                .hint(format!("write {}/kustomization.yaml by hand", root.path))
-        };
-        return Err(root.refusal().filter(|_| root.fixed_by.is_some()).unwrap_or_else(by_hand).into());
-    }
-    let below = |path: &RepoPath| path.below(&root.path).map(str::to_owned);
-    let resources: Vec<String> = root.manifests.iter().filter_map(below).collect();
-    Ok((root.path.join("kustomization.yaml")?, created_kustomization(&resources)?))
 }
 
 /// Returns why a root does not build. If it only needs files outside its folder, the hint is the flag that allows it.

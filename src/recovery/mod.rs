@@ -21,6 +21,9 @@ mod left_out;
 mod neighbours;
 mod outage;
 mod overriding_field;
+mod plain_cleanup;
+mod plain_folder;
+mod plain_objects;
 mod readers;
 mod request;
 mod subject;
@@ -33,7 +36,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use crate::build::{Builder, Built, Extent};
+use crate::build::{Builder, Built};
 use crate::failure::{refused, usage};
 use crate::git::{Base, Commit, Repository};
 use crate::kustomize::files::Files;
@@ -63,6 +66,7 @@ pub use clusters::one_cluster;
 pub use config::{config_in, config_text, uncommitted_config};
 pub use diagnosis::Diagnosis;
 pub use outage::storages_in_use;
+pub use plain_folder::build_manifests;
 pub use request::RecoveryRequest;
 pub use subject::rules;
 pub use summary::{refusal, summary};
@@ -74,6 +78,8 @@ pub struct Recovery {
     pub base: Base,
     /// The branches of leeward that it was planned beside, with their newest commits.
     heads: Vec<(String, String)>,
+    /// The addresses of the repository.
+    remotes: Vec<String>,
     /// Who built, with everything that was parsed.
     builder: Builder,
     /// The storage that failed, as named.
@@ -134,10 +140,15 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let (mut neighbours, mut proven) = (Neighbours::default(), None);
     if !plan.is_refused() {
         neighbours::refuse_applied(&state, &plan)?;
-        let result = match plan.stage {
+        let mut result = match plan.stage {
             Stage::Cleanup => cleanup::prove(&state, &unmoved, &plan)?,
             _ => prove(&state, &unmoved, &plan)?,
         };
+        let plain_findings = match plan.stage {
+            Stage::Cleanup => plain_cleanup::remove_created_kustomizations(&state, &tree, &plan, &mut result)?,
+            _ => plain_folder::describe_conversions(&state, &result.changes),
+        };
+        state.findings.extend(plain_findings);
         neighbours = Neighbours::find(&state, &plan, &result.changes);
         neighbours.unchanged(&patched(state.files, &result.changes), &plan, (request, &builder))?;
         proven = Some(result);
@@ -159,6 +170,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let roots = roots.map(|built| (built.root, built.built)).collect();
     Ok(Recovery {
         heads,
+        remotes: tree.remote_addresses()?,
         storage: chosen[0].storage.clone(),
         target: target.unwrap_or_default(),
         clock: found.clock,
@@ -246,9 +258,11 @@ impl Recovery {
     /// Refuses one that does not.
     pub fn prove_branch(&self, files: &dyn Files, tip: &Commit, is_shared: bool) -> anyhow::Result<()> {
         let by_root = by_root(&self.plan);
-        for (root, before) in &self.roots {
+        let roots = self.roots.iter().map(|(root, _)| root);
+        let builds = plain_folder::build_branch_roots(files, roots, &self.remotes, &self.builder)?;
+        for ((root, before), after) in self.roots.iter().zip(builds) {
             let plans: Vec<&ClusterPlan> = by_root[&root.path].iter().map(|(_, plan)| *plan).collect();
-            let after = self.builder.build(files, &root.path, root.restrictor, Extent::Whole)?.applied(root);
+            let after = after.applied(root);
             activation::proved(&plans, if is_shared { &after } else { before }, &after).map_err(|mismatch| {
                 let fact = format!(
                     "with the other commits on the branch, `{}` differs from the plan at `{}`",

@@ -30,6 +30,7 @@ mod key_expiry;
 mod layout;
 mod main_job;
 mod output;
+mod plain_folders;
 mod planned_move;
 mod preview;
 mod preview_variables;

@@ -13,12 +13,14 @@ use crate::model::path::RepoPath;
 
 pub(crate) mod argo;
 mod closure;
+mod created;
 mod deploy_source;
 mod documents;
 mod flux;
 mod graph;
 mod incident;
 pub mod kustomization;
+mod manifest_file;
 mod owners;
 mod patch;
 mod plain;
@@ -27,12 +29,14 @@ mod root;
 mod roots;
 mod scan;
 mod secret;
+mod source_ignore;
 mod variables;
 
 #[cfg(test)]
 mod tests;
 
 pub use closure::closure;
+pub use created::CreatedKustomization;
 pub use incident::{IncidentFile, incidents};
 pub use resolve::{PathKind, Resolved, read, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};

@@ -1,25 +1,22 @@
-//! Folders of plain manifests: what a controller applies there today, so that a kustomization can take over without a
-//! difference. Flux generates one from everything below (`kustomize_generator.go` of fluxcd/pkg); Argo CD reads a directory.
+//! Lists the files that a controller applies from a folder without a kustomization.
+//!
+//! The rules are those of `scanManifests` in fluxcd/pkg and of `findManifests` in Argo CD. If the repository does not name
+//! the controller, the list has every file that one of them could apply.
 
 use std::collections::BTreeSet;
 
-use memchr::memmem;
-
 use super::graph::IncludeGraph;
 use super::kustomization::NAMES;
+use super::manifest_file::{Content, ManifestFile};
 use super::owners::{Deployment, ManifestScope};
 use super::scan::TreeScan;
+use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
+use super::{Root, argo};
 use crate::kustomize::files::Entry;
 use crate::model::config;
 use crate::model::path::RepoPath;
 
-/// Files and folders that Flux' sources leave out by default (fluxcd/pkg, sourceignore).
-const FLUX_IGNORES: &str = ".github .circleci .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml cloudbuild.yaml \
-    codeship-services.yml codeship-steps.yml .goreleaser.yml .sops.yaml .flux.yaml";
-/// The comment that keeps a file out of Argo CD's directories.
-const ARGO_SKIP: &[u8] = b"+argocd:skip-file-rendering";
-
-/// Returns whether a deployment applies a manifest as it is; its folder has no kustomization.
+/// Returns whether a deployment of a plain folder applies a file directly.
 pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeGraph) -> bool {
     let folder = &deployment.folder;
     let is_reached = match deployment.claim.scope {
@@ -27,38 +24,7 @@ pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeG
         ManifestScope::Recursive => file.is_in(folder),
         ManifestScope::FluxGenerated => file.is_in(folder) && topmost(&file.parent(), folder, graph).is_none(),
     };
-    is_reached && is_manifest(file, deployment.claim.scope)
-}
-
-/// What is applied from a folder, and why that may be less.
-pub(super) type Applied = (Vec<RepoPath>, Option<String>);
-
-/// Returns everything a deployment applies in its folder: manifests, and folders with a kustomization of their own.
-pub(super) fn manifests(deployment: &Deployment, scan: &TreeScan<'_>, graph: &IncludeGraph) -> anyhow::Result<Applied> {
-    let (mut found, mut code) = (BTreeSet::new(), None);
-    let top = deployment.folder.as_str();
-    for (text, entry) in scan.entries.range::<&str, _>(top..).take_while(|(text, _)| text.starts_with(top)) {
-        let Ok(path) = RepoPath::parse(text) else { continue };
-        if !path.is_in(&deployment.folder) || matches!(entry, Entry::Folder | Entry::Submodule) {
-            continue;
-        }
-        if applies(deployment, &path, graph) {
-            let is_skipped = deployment.claim.scope != ManifestScope::FluxGenerated
-                && matches!(entry, Entry::File { .. })
-                && memmem::find(&scan.files.read(text)?, ARGO_SKIP).is_some();
-            if path.name().ends_with(".jsonnet") {
-                // Argo CD runs it; kustomize cannot.
-                code = Some(path.to_string());
-            } else if !is_skipped {
-                found.insert(path);
-            }
-        } else if deployment.claim.scope == ManifestScope::FluxGenerated {
-            found.extend(topmost(&path.parent(), &deployment.folder, graph));
-        }
-    }
-    let ignores = deployment.claim.scope == ManifestScope::FluxGenerated && scan.entries.contains_key(".sourceignore");
-    let unsure = deployment.claim.narrowed_by.clone().or_else(|| ignores.then(|| ".sourceignore".to_owned())).or(code);
-    Ok((found.into_iter().collect(), unsure))
+    is_reached && has_manifest_name(file, Some(deployment.claim.scope))
 }
 
 /// Returns the topmost folder with a kustomization between `top` and a folder below it, which may be the one.
@@ -73,15 +39,243 @@ pub(super) fn topmost(folder: &RepoPath, top: &RepoPath, graph: &IncludeGraph) -
     found
 }
 
-/// Returns whether the controller takes a file of this name for a manifest.
-fn is_manifest(file: &RepoPath, scope: ManifestScope) -> bool {
-    let is_ignored = scope == ManifestScope::FluxGenerated
-        && FLUX_IGNORES.split_whitespace().any(|name| file.as_str().split('/').any(|part| part == name));
-    let extension = file.name().rsplit_once('.').map_or("", |(_, extension)| extension);
-    // leeward's own settings and kustomizations are no objects: no builder takes them.
-    !is_ignored
-        && !config::FILES.contains(&file.as_str())
-        && !NAMES.contains(&file.name())
-        && (matches!(extension, "yaml" | "yml")
-            || (scope != ManifestScope::FluxGenerated && matches!(extension, "json" | "jsonnet")))
+/// Returns whether a controller reads a file with this name. `scope` is `None` for an unknown controller.
+fn has_manifest_name(file: &RepoPath, scope: Option<ManifestScope>) -> bool {
+    if config::FILES.contains(&file.as_str()) || NAMES.contains(&file.name()) {
+        return false;
+    }
+
+    let is_flux = scope == Some(ManifestScope::FluxGenerated);
+    match extension(file.as_str()) {
+        "yaml" | "yml" => !(is_flux && is_ignored_by_default(file)),
+        "json" | "jsonnet" => !is_flux,
+        _ => false,
+    }
+}
+
+pub(super) fn extension(path: &str) -> &str {
+    path.rsplit_once('.').map_or("", |(_, extension)| extension)
+}
+
+/// Lists plain folders of one tree.
+pub(super) struct FolderLister<'a> {
+    pub(super) scan: &'a TreeScan<'a>,
+    pub(super) graph: &'a IncludeGraph,
+    pub(super) ignore: &'a SourceIgnore,
+    /// The files that contain a cluster.
+    pub(super) cluster_files: &'a BTreeSet<RepoPath>,
+}
+
+/// One controller's view of a plain folder. The fields become those of [`Root`].
+#[derive(Default)]
+struct Listing {
+    manifests: BTreeSet<RepoPath>,
+    possible_manifests: BTreeSet<RepoPath>,
+    ambiguity: Option<String>,
+}
+
+impl Listing {
+    /// Records why the list may be wrong. The first reason is kept.
+    fn mark_ambiguous(&mut self, reason: String) {
+        self.ambiguity.get_or_insert(reason);
+    }
+
+    /// Adds the view of another controller on the same folder.
+    fn merge(&mut self, other: Self) {
+        self.ambiguity = self.ambiguity.take().or(other.ambiguity);
+        if let Some(path) = self.manifests.symmetric_difference(&other.manifests).next() {
+            let reason = format!("several controllers deploy the folder, and only some of them apply `{path}`");
+            self.mark_ambiguous(reason);
+        }
+        self.manifests.extend(other.manifests);
+    }
+}
+
+/// A folder, and how its controller reads it.
+struct FolderRules<'a> {
+    folder: &'a RepoPath,
+    /// `None` if the controller is unknown.
+    scope: Option<ManifestScope>,
+    source_rules: Vec<&'a Patterns>,
+}
+
+impl FolderRules<'_> {
+    fn is_argo(&self) -> bool {
+        matches!(self.scope, Some(ManifestScope::FolderOnly | ManifestScope::Recursive))
+    }
+
+    fn is_flux(&self) -> bool {
+        self.scope == Some(ManifestScope::FluxGenerated)
+    }
+}
+
+impl FolderLister<'_> {
+    /// Returns a folder as a plain root without owners. A kustomization in the folder itself is disregarded.
+    pub(super) fn list_root(&self, folder: &RepoPath, deployments: &[&Deployment]) -> anyhow::Result<Root> {
+        let mut listing = self.list_folder(folder, deployments.first().copied())?;
+        for deployment in deployments.iter().skip(1) {
+            listing.merge(self.list_folder(folder, Some(deployment))?);
+        }
+
+        let cluster_manifests = listing.manifests.iter().filter(|file| self.cluster_files.contains(file));
+        Ok(Root {
+            cluster_manifests: cluster_manifests.cloned().collect(),
+            manifests: listing.manifests.into_iter().collect(),
+            possible_manifests: listing.possible_manifests.into_iter().collect(),
+            manifests_unsure: listing.ambiguity,
+            fixed_by: deployments.iter().find_map(|deployment| deployment.claim.fixed_by.clone()),
+            ..Root::new(folder.clone(), None)
+        })
+    }
+
+    fn list_folder(&self, folder: &RepoPath, deployment: Option<&Deployment>) -> anyhow::Result<Listing> {
+        let kustomization = folder.join(NAMES[0])?;
+        let claim = deployment.map(|deployment| &deployment.claim);
+        let source_rules = claim.map(|claim| self.ignore.find_source_rules(&claim.owner, &kustomization));
+        let rules = FolderRules {
+            folder,
+            scope: claim.map(|claim| claim.scope),
+            source_rules: source_rules.unwrap_or_default(),
+        };
+
+        let ambiguity = deployment.and_then(check_settings).or_else(|| self.check_chart(&rules));
+        let mut listing = Listing { ambiguity, ..Listing::default() };
+        if self.is_ignored(&kustomization, &rules) {
+            listing.mark_ambiguous(describe_ignored(&kustomization));
+        }
+
+        let prefix = if folder.as_str().is_empty() { String::new() } else { format!("{folder}/") };
+        for (path, entry) in self.scan.entries.range::<&str, _>(prefix.as_str()..) {
+            let Some(relative) = path.strip_prefix(&prefix) else { break };
+            let is_nested = relative.contains('/') || **entry == Entry::Submodule;
+            if **entry == Entry::Folder || (is_nested && rules.scope == Some(ManifestScope::FolderOnly)) {
+                continue;
+            }
+
+            if let Ok(path) = RepoPath::parse(path) {
+                self.add_entry(path, entry, &rules, &mut listing)?;
+            } else if matches!(extension(path), "yaml" | "yml" | "json" | "jsonnet") {
+                listing.mark_ambiguous(format!("leeward cannot list a file named `{}`", path.escape_debug()));
+            }
+        }
+        Ok(listing)
+    }
+
+    fn add_entry(
+        &self,
+        path: RepoPath,
+        entry: &Entry,
+        rules: &FolderRules<'_>,
+        listing: &mut Listing,
+    ) -> anyhow::Result<()> {
+        if !rules.is_argo()
+            && let Some(subfolder) = topmost(&path.parent(), rules.folder, self.graph)
+        {
+            if path.parent() == subfolder && NAMES.contains(&path.name()) && !is_ignored_by_default(&path) {
+                self.add_manifest(&path, subfolder, rules, listing);
+            }
+            return Ok(());
+        }
+
+        if *entry == Entry::Submodule {
+            listing.mark_ambiguous(format!("`{path}` is a submodule, whose files are not in this repository"));
+            return Ok(());
+        }
+        if !has_manifest_name(&path, rules.scope) {
+            return Ok(());
+        }
+
+        if matches!(entry, Entry::Link { .. }) && !rules.is_argo() {
+            listing.mark_ambiguous(format!("`{path}` is a symbolic link, which Argo CD follows and Flux leaves out"));
+            if !rules.is_flux() {
+                listing.possible_manifests.insert(path);
+            }
+        } else if extension(path.as_str()) == "jsonnet" {
+            listing.mark_ambiguous(format!("`{path}` is Jsonnet, which Argo CD evaluates and kustomize does not"));
+        } else if path.name().starts_with(".argocd-source") && !rules.is_flux() {
+            listing.mark_ambiguous(format!("`{path}` overrides how Argo CD reads the folder"));
+        } else if self.check_content(&path, rules, listing)? {
+            self.add_manifest(&path, path.clone(), rules, listing);
+        }
+        Ok(())
+    }
+
+    /// Returns whether the content of a file lets the controller apply it, and records an ambiguous content.
+    fn check_content(&self, path: &RepoPath, rules: &FolderRules<'_>, listing: &mut Listing) -> anyhow::Result<bool> {
+        // Flux lists every YAML file, and fails on one that is not a manifest.
+        let is_ignored = self.is_ignored(path, rules);
+        if rules.is_flux() && !is_ignored {
+            return Ok(true);
+        }
+
+        let file = ManifestFile::inspect(self.scan.files, path)?;
+        if rules.is_argo() {
+            // Argo CD skips unrelated YAML, and fails on unrelated JSON.
+            let is_unrelated = file.content == Content::Other && extension(path.as_str()) != "json";
+            return Ok(!file.is_skipped_by_argo && !is_unrelated);
+        }
+
+        let is_direct = path.parent() == *rules.folder && !is_ignored;
+        match file.content {
+            Content::Objects if file.is_skipped_by_argo => {
+                listing.mark_ambiguous(format!("`{path}` has a comment that makes Argo CD skip it, but not Flux"));
+                Ok(true)
+            }
+            Content::Objects => Ok(true),
+            Content::Empty => Ok(is_direct),
+            Content::Other => {
+                if is_direct {
+                    listing.mark_ambiguous(format!("`{path}` is not a Kubernetes manifest"));
+                }
+                Ok(false)
+            }
+        }
+    }
+
+    /// Adds `resource`, which is either `file` or, if `file` is a kustomization, its folder.
+    fn add_manifest(&self, file: &RepoPath, resource: RepoPath, rules: &FolderRules<'_>, listing: &mut Listing) {
+        if self.is_ignored(file, rules) {
+            listing.mark_ambiguous(describe_ignored(file));
+        }
+
+        if rules.scope.is_none() && file.parent() != *rules.folder {
+            listing.mark_ambiguous(format!(
+                "`{file}` is in a subfolder, which Flux applies and Argo CD by default does not"
+            ));
+            listing.possible_manifests.insert(resource);
+        } else {
+            listing.manifests.insert(resource);
+        }
+    }
+
+    fn is_ignored(&self, file: &RepoPath, rules: &FolderRules<'_>) -> bool {
+        !rules.is_argo() && (is_ignored_by_default(file) || self.ignore.excludes(file, &rules.source_rules))
+    }
+
+    /// Returns the ambiguity of a folder that is a Helm chart or holds its templates.
+    fn check_chart(&self, rules: &FolderRules<'_>) -> Option<String> {
+        let folder = rules.folder;
+        let enclosing = folder.folders().chain([folder.clone()]);
+        let templates = enclosing.filter(|folder| rules.scope.is_none() && folder.name() == "templates");
+        let chart_folders = templates.map(|folder| folder.parent()).chain([folder.clone()]);
+
+        let mut charts = chart_folders.filter_map(|folder| folder.join("Chart.yaml").ok());
+        let chart = charts.find(|chart| self.scan.entries.contains_key(chart.as_str()))?;
+        Some(format!("`{chart}` makes the folder part of a Helm chart"))
+    }
+}
+
+/// Returns the ambiguity that the controller's own settings cause.
+fn check_settings(deployment: &Deployment) -> Option<String> {
+    let claim = &deployment.claim;
+    let plugin = argo::sources(&claim.owner.manifest["spec"])
+        .into_iter()
+        .find(|(_, source)| source["path"] == claim.path.as_str() && source["plugin"].is_object());
+
+    let field = claim.narrowed_by.clone().or_else(|| plugin.map(|(field, _)| format!("{field}.plugin")))?;
+    Some(format!("`{field}` in `{}` decides which files are applied", claim.owner.file))
+}
+
+fn describe_ignored(file: &RepoPath) -> String {
+    format!("`{file}` matches an ignore rule of Flux (`.sourceignore`, `spec.ignore` or a default)")
 }

@@ -2,7 +2,10 @@
 
 use std::fmt;
 
+use super::flux::is_given;
+use super::{argo, plain};
 use crate::failure::{Failure, refused};
+use crate::kustomize::is_remote;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
@@ -82,9 +85,13 @@ pub struct Root {
     pub restrictor: Restrictor,
     /// For plain folders: what the controller applies there today, files and folders with a kustomization of their own.
     pub manifests: Vec<RepoPath>,
+    /// Those of `manifests` that contain a cluster.
+    pub cluster_manifests: Vec<RepoPath>,
+    /// For plain folders with an unknown controller: further manifests that only some controllers apply.
+    pub possible_manifests: Vec<RepoPath>,
     /// The field that makes Argo CD apply them as they are, also beside a kustomization: `spec.source.directory`.
     pub fixed_by: Option<String>,
-    /// Why `manifests` may be more than is applied: `spec.source.directory.exclude`, `.sourceignore`, a `.jsonnet`.
+    /// Why the controller may apply other files than `manifests`, as a sentence.
     pub manifests_unsure: Option<String>,
 }
 
@@ -109,18 +116,34 @@ impl Root {
         self.owner.iter().chain(&self.other_owners)
     }
 
-    /// Returns why the root cannot be built, and what mends it: it has no kustomization.
-    pub fn refusal(&self) -> Option<Failure> {
-        if self.kustomization.is_some() {
-            return None;
-        }
+    /// Returns paths below the root as entries of `resources`.
+    pub fn to_resource_entries(&self, paths: &[RepoPath]) -> Vec<String> {
+        let relative = paths.iter().filter_map(|path| path.below(&self.path));
+        // kustomize would try to fetch a name such as `db@eu.yaml`.
+        relative.map(|path| if is_remote(path) { format!("./{path}") } else { path.to_owned() }).collect()
+    }
+
+    /// Returns the JSON manifests, which Argo CD applies from a plain folder and Flux does not.
+    pub fn find_json_manifests(&self) -> impl Iterator<Item = &RepoPath> {
+        self.manifests.iter().filter(|file| plain::extension(file.as_str()) == "json")
+    }
+
+    /// Returns an Application whose `kustomize` settings make Argo CD fail on a folder without a kustomization.
+    pub fn find_owner_requiring_kustomization(&self) -> Option<&Owner> {
+        self.owners().find(|owner| {
+            argo::sources(&owner.manifest["spec"]).iter().any(|(_, source)| is_given(&source["kustomize"]))
+        })
+    }
+
+    /// Returns why leeward cannot create a kustomization in this plain folder, and what would settle it.
+    pub fn conversion_refusal(&self) -> Option<Failure> {
         if let (Some(field), Some(owner)) = (&self.fixed_by, &self.owner) {
             let fact = format!(
                 "Argo CD applies the files in `{}` as they are, because of `{field}` in `{}`: a kustomization there has no effect",
                 self.path, owner.file
             );
             // Without the field, Argo CD reads the top of the folder alone, and deletes what it no longer finds.
-            let below: Vec<&str> = self.manifests.iter().filter_map(|file| file.below(&self.path)).collect();
+            let below = self.to_resource_entries(&self.manifests);
             let says = match self.manifests_unsure {
                 Some(_) => "lists all that is applied from there today".to_owned(),
                 None => format!("says only `resources: {}`", serde_json::json!(below)),
@@ -130,6 +153,26 @@ impl Root {
                 owner.file, self.path
             )));
         }
+
+        let reason = self.manifests_unsure.as_ref()?;
+        let folder = &self.path;
+        let candidates = self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
+        Some(refused(format!("cannot tell what is applied from `{folder}` today: {reason}")).hint(format!(
+            "commit a kustomization.yaml in `{folder}` that lists exactly what is deployed from there; \
+             the candidates are `resources: {}`",
+            serde_json::json!(candidates)
+        )))
+    }
+
+    /// Returns why the root cannot get an overlay as it is: it has no kustomization.
+    pub fn refusal(&self) -> Option<Failure> {
+        if self.kustomization.is_some() {
+            return None;
+        }
+        if let Some(refusal) = self.conversion_refusal() {
+            return Some(refusal);
+        }
+
         let fact = match &self.owner {
             Some(owner) => format!(
                 "`{}` has no kustomization: {} `{}` applies its manifests as they are",

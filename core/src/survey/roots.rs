@@ -5,9 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::graph::IncludeGraph;
 use super::owners::{Deployment, Owners};
+use super::plain::FolderLister;
 use super::resolve::{PathKind, Resolved, resolve};
 use super::scan::TreeScan;
-use super::{Controller, Root, Survey, incidents, kustomization, plain};
+use super::source_ignore::SourceIgnore;
+use super::{Controller, CreatedKustomization, Root, Survey, incidents, kustomization, plain};
 use crate::failure::{Failure, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
@@ -20,6 +22,9 @@ pub struct SurveyedTree<'a> {
     scan: TreeScan<'a>,
     graph: IncludeGraph,
     owners: Owners,
+    ignore: SourceIgnore,
+    /// The files that contain a cluster, or seem to.
+    cluster_files: BTreeSet<RepoPath>,
 }
 
 /// The roots chosen so far.
@@ -36,8 +41,8 @@ struct RootSelection<'a> {
     left_out: BTreeSet<RepoPath>,
     /// What was assumed of the sources of owners.
     assumptions: BTreeSet<String>,
-    /// The deployments of plain manifests that were added.
-    plain: BTreeSet<*const Deployment>,
+    /// The plain folders that were listed.
+    plain: BTreeSet<RepoPath>,
 }
 
 impl<'a> SurveyedTree<'a> {
@@ -49,7 +54,40 @@ impl<'a> SurveyedTree<'a> {
         let scan = TreeScan::of(files, paths)?;
         let graph = IncludeGraph::of(&scan)?;
         let owners = super::owners::find(&scan, remotes, &graph)?;
-        Ok(Self { paths, scan, graph, owners })
+        let ignore = SourceIgnore::read(&scan)?;
+        let cluster_files = scan.clusters.iter().map(|(file, _)| file.clone()).collect();
+        Ok(Self { paths, scan, graph, owners, ignore, cluster_files })
+    }
+
+    /// Returns the files of the tree.
+    pub fn files(&self) -> &'a dyn Files {
+        self.scan.files
+    }
+
+    /// Returns a folder as its controllers read it if it has no kustomization, whether or not it has one now.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn list_plain_root(&self, folder: &RepoPath) -> anyhow::Result<Root> {
+        let only_folder = BTreeSet::from([folder.clone()]);
+        let mut deployments = self.owners.around(folder, &BTreeSet::new());
+        deployments.retain(|one| one.folder == *folder || !self.built_by(one, &only_folder).is_empty());
+        // A refusal because of `fixed_by` names the first owner.
+        deployments.sort_by_key(|one| one.claim.fixed_by.is_none());
+
+        let lister = FolderLister {
+            scan: &self.scan,
+            graph: &self.graph,
+            ignore: &self.ignore,
+            cluster_files: &self.cluster_files,
+        };
+        let mut root = lister.list_root(folder, &deployments)?;
+        for deployment in deployments {
+            root.adopt(deployment.owner(self.scan.files)?);
+        }
+
+        self.loosen(&mut root);
+        Ok(root)
     }
 
     /// Chooses the roots that reach a cluster, and says what there is to say about them.
@@ -57,7 +95,7 @@ impl<'a> SurveyedTree<'a> {
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn survey(&self) -> anyhow::Result<Survey> {
-        let (roots, mut findings) = self.reaching(false)?.finish();
+        let (roots, mut findings) = self.reaching(false)?.finish()?;
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
         }
@@ -80,7 +118,7 @@ impl<'a> SurveyedTree<'a> {
                 selection.add_plain(deployment)?;
             }
         }
-        Ok(selection.finish().0)
+        Ok(selection.finish()?.0)
     }
 
     /// Returns the root at a path that a person or an incident names, with those who deploy it, whether it can be read or not.
@@ -97,19 +135,18 @@ impl<'a> SurveyedTree<'a> {
         let kustomization = kustomization::in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
         for deployment in self.owners.around(&root.path, &BTreeSet::new()) {
-            let is_plain = deployment.folder == root.path && self.is_plain(deployment);
-            if is_plain {
-                (root.manifests, root.manifests_unsure) = plain::manifests(deployment, &self.scan, &self.graph)?;
-                (root.kustomization, root.fixed_by) = (None, deployment.claim.fixed_by.clone());
+            if deployment.folder == root.path && self.is_plain(deployment) {
+                return self.list_plain_root(&root.path);
             }
-            if is_plain || !self.built_by(deployment, &BTreeSet::from([root.path.clone()])).is_empty() {
+            if !self.built_by(deployment, &BTreeSet::from([root.path.clone()])).is_empty() {
                 root.adopt(deployment.owner(self.scan.files)?);
             }
         }
         if root.kustomization.is_none() && root.owner.is_none() {
+            root = self.list_plain_root(&root.path)?;
             let is_here = |file: &&RepoPath| file.is_in(&root.path) && self.graph.above(file).is_empty();
-            root.manifests = self.scan.clusters.iter().map(|(file, _)| file).filter(is_here).cloned().collect();
-            if root.manifests.is_empty() {
+            root.cluster_manifests = self.cluster_files.iter().filter(is_here).cloned().collect();
+            if root.cluster_manifests.is_empty() {
                 let fact = format!("`{}` has neither a kustomization nor a manifest of a cluster", root.path);
                 return Err(refused(fact).hint("--cluster ROOT:NAMESPACE/NAME").into());
             }
@@ -227,20 +264,42 @@ impl RootSelection<'_> {
 
     /// Adds a folder of plain manifests that a controller deploys.
     fn add_plain(&mut self, deployment: &Deployment) -> anyhow::Result<()> {
-        let (folder, tree) = (&deployment.folder, self.tree);
-        if !self.plain.insert(deployment) {
-            return Ok(());
+        let folder = &deployment.folder;
+        if self.plain.insert(folder.clone()) {
+            let root = self.tree.list_plain_root(folder)?;
+            let fault = root.manifests.iter().find_map(|file| self.tree.graph.broken.get(file));
+            if let Some(failure) = fault.filter(|_| !self.takes_unreadable) {
+                self.unreadable.insert(folder.clone(), failure.clone());
+            } else {
+                self.roots.insert(folder.clone(), root);
+            }
         }
-        let (manifests, unsure) = plain::manifests(deployment, &tree.scan, &tree.graph)?;
-        let fault = manifests.iter().find_map(|file| tree.graph.broken.get(file));
-        if let Some(failure) = fault.filter(|_| !self.takes_unreadable) {
-            self.unreadable.insert(folder.clone(), failure.clone());
-            return Ok(());
+
+        if self.roots.contains_key(folder) {
+            self.assumptions.extend(deployment.assumption());
         }
-        let root = self.roots.entry(folder.clone()).or_insert_with(|| Root::new(folder.clone(), None));
-        (root.manifests, root.manifests_unsure) = (manifests, unsure);
-        root.fixed_by.clone_from(&deployment.claim.fixed_by);
-        self.adopt(folder, deployment)
+        Ok(())
+    }
+
+    /// Adds the folders of clusters that nothing in the tree deploys, unless the tree has roots of another kind.
+    ///
+    /// A kustomization that leeward created does not count: an incident in one plain folder must not hide the others.
+    fn add_unowned_plain(&mut self) -> anyhow::Result<()> {
+        for root in self.roots.values() {
+            if root.owner.is_some() || CreatedKustomization::read(self.tree.files(), &root.path)?.is_none() {
+                return Ok(());
+            }
+        }
+
+        let folders: BTreeSet<RepoPath> = self.unreached.iter().map(RepoPath::parent).collect();
+        for folder in folders {
+            if self.tree.graph.nodes.contains_key(&folder) {
+                self.root(&folder);
+            } else {
+                self.roots.insert(folder.clone(), self.tree.list_plain_root(&folder)?);
+            }
+        }
+        Ok(())
     }
 
     /// Returns the root at a folder, made when it is new; `None` if it cannot be read.
@@ -258,7 +317,7 @@ impl RootSelection<'_> {
     }
 
     /// Says what there is to say about the roots, and hands them on.
-    fn finish(mut self) -> (Vec<Root>, Vec<Finding>) {
+    fn finish(mut self) -> anyhow::Result<(Vec<Root>, Vec<Finding>)> {
         let graph = &self.tree.graph;
         // Whether they reach a cluster is not known.
         let deployed = self.tree.owners.deployments.iter().map(|deployment| deployment.folder.clone());
@@ -268,13 +327,7 @@ impl RootSelection<'_> {
             }
         }
         self.unreached.retain(|file| !self.unreadable.contains_key(&file.parent()));
-        // Folders of plain clusters that nothing deploys count if there is no other root.
-        let plain = if self.roots.is_empty() { self.unreached.clone() } else { Vec::new() };
-        for file in plain {
-            if let Some(root) = self.root(&file.parent()) {
-                root.manifests.push(file);
-            }
-        }
+        self.add_unowned_plain()?;
         self.roots.values_mut().for_each(|root| self.tree.loosen(root));
         let mut findings: Vec<Finding> = self.roots.values().filter_map(remark).collect();
         if self.tree.owners.has_choice {
@@ -296,7 +349,7 @@ impl RootSelection<'_> {
             let fact = format!("`{file}` has a cluster that is not deployed: nothing includes the file");
             Finding::note("cluster-unreached", fact)
         }));
-        (self.roots.into_values().collect(), findings)
+        Ok((self.roots.into_values().collect(), findings))
     }
 }
 

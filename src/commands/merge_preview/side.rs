@@ -12,7 +12,9 @@ use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Files as _;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
-use crate::survey::{self, Root};
+use crate::recovery::build_manifests;
+use crate::survey::kustomization::in_folder;
+use crate::survey::{self, Root, SurveyedTree};
 
 /// The files that a root reads, or why that is not known.
 type Inputs = anyhow::Result<BTreeSet<RepoPath>>;
@@ -26,6 +28,8 @@ pub(super) struct Side {
     nothing: BTreeSet<RepoPath>,
     /// Every file, in git's order, which is that of its bytes.
     files: Vec<String>,
+    /// The plain roots that have a kustomization in the other revision.
+    converted: BTreeSet<RepoPath>,
 }
 
 impl Side {
@@ -40,7 +44,62 @@ impl Side {
             roots.insert(root.path.clone(), root);
         }
         let files = paths.into_iter().map(|(path, _)| path).collect();
-        Ok(Self { roots, inputs, nothing: BTreeSet::new(), files })
+        Ok(Self { roots, inputs, nothing: BTreeSet::new(), files, converted: BTreeSet::new() })
+    }
+
+    /// Makes the plain folders of this revision comparable with the roots of the other one.
+    ///
+    /// Adding or removing a kustomization changes which folders are roots. That must not look like objects that come or go.
+    pub(super) fn align_plain_roots(&mut self, other: &Self, tree: &Tree<'_>) -> anyhow::Result<()> {
+        self.add_unowned_plain_roots(other, tree)?;
+
+        for path in other.roots.values().filter(|root| root.kustomization.is_some()).map(|root| &root.path) {
+            let Some(plain) = self.roots.get(path).filter(|root| root.kustomization.is_none()).cloned() else {
+                continue;
+            };
+
+            // In the other revision, the kustomizations in subfolders are part of this root.
+            for subfolder in &plain.manifests {
+                let Some(nested) = self.roots.remove(subfolder) else { continue };
+                let mut others = nested.owners().filter(|owner| !plain.owners().any(|own| own == *owner)).cloned();
+                if let Some(owner) = others.next() {
+                    let root = Root { owner: Some(owner), other_owners: others.collect(), ..nested.clone() };
+                    self.roots.insert(subfolder.clone(), root);
+                }
+            }
+
+            // Any new file in the folder changes the result of the merge.
+            if let Some(Ok(inputs)) = self.inputs.get_mut(path) {
+                inputs.insert(path.clone());
+            }
+            self.converted.insert(path.clone());
+        }
+        Ok(())
+    }
+
+    /// Adds the plain folders without a known controller that only the other revision takes for roots.
+    fn add_unowned_plain_roots(&mut self, other: &Self, tree: &Tree<'_>) -> anyhow::Result<()> {
+        let is_missing = |root: &&Root| {
+            root.owner.is_none()
+                && !self.roots.contains_key(&root.path)
+                && self.has(&root.path)
+                && matches!(in_folder(tree, &root.path), Ok(None))
+        };
+        let missing: Vec<&Root> = other.roots.values().filter(is_missing).collect();
+        if missing.is_empty() {
+            return Ok(());
+        }
+
+        let paths = tree.walk()?;
+        let surveyed = SurveyedTree::read(tree, &paths, &tree.remote_addresses()?)?;
+        for counterpart in missing {
+            let root = Root { restrictor: counterpart.restrictor, ..surveyed.list_plain_root(&counterpart.path)? };
+            if !root.cluster_manifests.is_empty() {
+                self.inputs.insert(root.path.clone(), read_by(tree, &root));
+                self.roots.insert(root.path.clone(), root);
+            }
+        }
+        Ok(())
     }
 
     /// Returns whether it has a folder, deployed or not.
@@ -80,6 +139,10 @@ impl Side {
         let tree = repository.tree(&revision.commit)?;
         let objects = |built: Built| built.objects.into_iter().map(|built| built.object).collect();
         let one = |path: &RepoPath| match self.roots.get(path) {
+            Some(root) if self.converted.contains(path) => {
+                let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
+                build_manifests(&tree, root, &manifests, builder).map(objects)
+            }
             Some(root) => built(&tree, root, builder).map(objects),
             None => Ok(Vec::new()),
         };

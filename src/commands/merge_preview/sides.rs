@@ -57,7 +57,10 @@ pub(super) fn survey<'a>(
 ) -> anyhow::Result<Surveyed<'a>> {
     let (before, after) =
         both(repository, |twin| Side::of(twin, &revisions.base, args), || Side::of(repository, &revisions.head, args))?;
-    let (before, after) = (before?, after?);
+    let mut before = before?;
+    let mut after = after?;
+    before.align_plain_roots(&after, &repository.tree(&revisions.base.commit)?)?;
+    after.align_plain_roots(&before, &repository.tree(&revisions.head.commit)?)?;
     let paths = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
     let (paths, odd) = parsed(&paths);
     let (mut changing, mut read) = (Vec::new(), BTreeSet::new());

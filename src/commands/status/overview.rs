@@ -28,8 +28,9 @@ pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Time
     let known = read(args, now).and_then(|(report, failure, notes)| {
         if report.incidents.is_empty() {
             (clusters, unread) = clusters_of(args)?;
-            let keys = report.findings.iter().filter(|finding| finding.id == "key-expires");
-            ending.extend(keys.map(|finding| finding.fact.clone()));
+            let urgent = ["key-expires", "kustomization-incomplete"];
+            let warnings = report.findings.iter().filter(|finding| urgent.iter().any(|id| finding.id == *id));
+            ending.extend(warnings.map(|finding| finding.fact.clone()));
         }
         unread.extend(failure.map(|failure| Unread { fact: failure.fact, hint: failure.hint }));
         Ok((report, notes))

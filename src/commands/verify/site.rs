@@ -2,9 +2,9 @@
 
 use anyhow::Context as _;
 
-use crate::build::{Builder, Extent};
+use crate::build::Builder;
 use crate::cli::ProposalArgs;
-use crate::commands::builder::restrictor;
+use crate::commands::builder::{build_clusters, restrictor};
 use crate::failure::refused;
 use crate::git::{Commit, Repository};
 use crate::model::cluster::Cluster;
@@ -43,7 +43,7 @@ impl Site {
         let path = RepoPath::parse(&name.root)?;
         let mut root = survey::named_root(&tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
         root.restrictor = args.load_restrictor.map_or(root.restrictor, restrictor);
-        let built = builder.build(&tree, &root.path, root.restrictor, Extent::Whole)?;
+        let built = build_clusters(&tree, &root, builder)?;
         let by = root.owners().find_map(|owner| owner.substitutes.clone());
         let filled = |object: &Object| {
             let mut value = object.value.clone();

@@ -97,7 +97,10 @@ fn kustomizations_that_include_each_other_are_left_out() {
 fn a_named_folder_without_a_kustomization_has_its_manifests() {
     let more = ("prod/mysql/secret.yaml", "kind: Secret");
     let mut files = vec![("prod/mysql/cr.yaml", CR), ("dev/mysql/cr.yaml", CR), more, ("docs/a.yaml", "a: 1")];
-    assert_eq!(Tree::of(&files).named("prod/mysql").unwrap().manifests, [path("prod/mysql/cr.yaml")]);
+    assert_eq!(
+        Tree::of(&files).named("prod/mysql").unwrap().manifests,
+        [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]
+    );
     assert_eq!(kind_of(&Tree::of(&files).named("docs").unwrap_err()), Failed::Refused);
     let owner = flux("pxc", "prod/mysql", "");
     files.push(("flux.yaml", &owner));

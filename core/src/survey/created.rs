@@ -1,0 +1,114 @@
+//! Recognizes the kustomizations that leeward created in plain folders, and finds the manifests that they do not list.
+
+use std::collections::BTreeSet;
+
+use memchr::memmem;
+
+use super::kustomization::{Kustomization, NAMES, in_folder};
+use super::manifest_file::{Content, ManifestFile};
+use super::{Root, SurveyedTree, closure};
+use crate::failure::Failure;
+use crate::kustomize::files::{Entry, Files};
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+
+/// The start of the comment that every release writes into a created kustomization.
+const MARKER: &str = "# Made by leeward: lists what the controller applied";
+/// The number of manifests that a warning names. Its hint names all of them.
+const NAMED_MAX: usize = 3;
+
+/// A kustomization that `--create-kustomization` wrote.
+pub struct CreatedKustomization {
+    pub file: RepoPath,
+    /// The files and folders that it includes.
+    pub includes: BTreeSet<RepoPath>,
+}
+
+impl CreatedKustomization {
+    /// Reads the kustomization of a folder. Returns `None` unless it has leeward's comment and can be parsed.
+    ///
+    /// # Errors
+    /// Fails if the tree cannot be read.
+    pub fn read(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<Self>> {
+        let file = folder.join(NAMES[0])?;
+        let Some(Entry::File { .. }) = files.entry(file.as_str())? else { return Ok(None) };
+
+        let bytes = files.read(file.as_str())?;
+        if memmem::find(&bytes, MARKER.as_bytes()).is_none() {
+            return Ok(None);
+        }
+
+        let Ok(kustomization) = Kustomization::parse(&file, &bytes) else { return Ok(None) };
+        let includes = kustomization.includes().filter_map(|entry| folder.join(entry).ok()).collect();
+        Ok(Some(Self { file, includes }))
+    }
+
+    /// Returns every created kustomization of a tree.
+    ///
+    /// # Errors
+    /// Fails if the tree cannot be read.
+    pub fn find_all(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<Self>> {
+        paths
+            .iter()
+            .filter(|(path, _)| path.rsplit('/').next() == Some(NAMES[0]))
+            .filter_map(|(path, _)| RepoPath::parse(path).ok())
+            .filter_map(|file| Self::read(files, &file.parent()).transpose())
+            .collect()
+    }
+
+    /// Warns if the folder has manifests in `tree` that this kustomization leaves out.
+    ///
+    /// # Errors
+    /// Fails if the tree cannot be read.
+    pub fn check_complete(&self, tree: &SurveyedTree<'_>) -> anyhow::Result<Option<Finding>> {
+        let root = tree.list_plain_root(&self.file.parent())?;
+        let unlisted = self.find_unlisted(tree.files(), &root)?;
+        if unlisted.is_empty() {
+            return Ok(None);
+        }
+
+        let entries = root.to_resource_entries(&unlisted);
+        let names = entries[..entries.len().min(NAMED_MAX)].join("`, `");
+        let more = match entries.len().saturating_sub(NAMED_MAX) {
+            0 => String::new(),
+            count => format!(" and {count} more"),
+        };
+
+        let file = &self.file;
+        let fact = format!(
+            "`{file}`, which leeward created, does not list `{names}`{more}: \
+             unlisted objects are not deployed, and a controller that prunes deletes them"
+        );
+        let hint = format!("add {} to `resources` in `{file}`", serde_json::json!(entries));
+        Ok(Some(Finding::warn("kustomization-incomplete", fact).hint(hint)))
+    }
+
+    fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
+        // Patches and indirectly included files are in use too. A folder that does not build has only its direct entries.
+        let build_inputs = match closure(files, &root.path) {
+            Ok(inputs) => inputs,
+            Err(error) if error.is::<Failure>() => BTreeSet::new(),
+            Err(error) => return Err(error),
+        };
+        let overlays = root.path.join("recovery")?;
+
+        let mut unlisted = Vec::new();
+        for path in root.manifests.iter().chain(&root.possible_manifests) {
+            let is_incident = path.is_in(&overlays) && path.name() == "incident.yaml";
+            if is_incident || self.includes.contains(path) || build_inputs.contains(path) {
+                continue;
+            }
+
+            let is_unlisted = if files.entry(path.as_str())? == Some(Entry::Folder) {
+                let is_overlay = path.is_in(&overlays) && files.entry(path.join("incident.yaml")?.as_str())?.is_some();
+                !is_overlay && !matches!(in_folder(files, path), Ok(Some(file)) if build_inputs.contains(&file))
+            } else {
+                ManifestFile::inspect(files, path)?.content == Content::Objects
+            };
+            if is_unlisted {
+                unlisted.push(path.clone());
+            }
+        }
+        Ok(unlisted)
+    }
+}

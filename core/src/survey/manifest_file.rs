@@ -1,0 +1,53 @@
+//! Tells Kubernetes manifests from other YAML and JSON files. Most manifests are recognized without being parsed.
+
+use super::resolve::{PathKind, resolve};
+use crate::failure::Failure;
+use crate::kustomize::encoding::likely_text;
+use crate::kustomize::files::Files;
+use crate::kustomize::read_manifest;
+use crate::model::path::RepoPath;
+
+/// The comment that makes Argo CD skip a file of a plain folder.
+const ARGO_SKIP: &str = "+argocd:skip-file-rendering";
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Content {
+    /// Kubernetes objects, which may be malformed.
+    Objects,
+    /// Only comments and empty documents.
+    Empty,
+    /// Other data, such as Helm values.
+    Other,
+}
+
+pub(super) struct ManifestFile {
+    pub(super) content: Content,
+    pub(super) is_skipped_by_argo: bool,
+}
+
+impl ManifestFile {
+    /// Inspects a file, following symbolic links. A link that leads to no file of the repository has no objects.
+    pub(super) fn inspect(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Self> {
+        let bytes = match resolve(files, path) {
+            Ok(Some(target)) if target.kind == PathKind::File => files.read(target.real.as_str())?,
+            Err(error) if !error.is::<Failure>() => return Err(error),
+            _ => return Ok(Self { content: Content::Other, is_skipped_by_argo: false }),
+        };
+
+        let text = likely_text(&bytes);
+        Ok(Self { content: classify_text(path, &text), is_skipped_by_argo: text.contains(ARGO_SKIP) })
+    }
+}
+
+fn classify_text(path: &RepoPath, text: &str) -> Content {
+    if text.lines().any(|line| line.starts_with("kind:")) {
+        return Content::Objects;
+    }
+
+    match read_manifest(path.as_str(), text.as_bytes()) {
+        Ok(documents) if documents.is_empty() => Content::Empty,
+        Ok(documents) if documents.iter().any(|document| document.get("kind").is_some()) => Content::Objects,
+        Err(_) if text.contains("kind") => Content::Objects,
+        _ => Content::Other,
+    }
+}

@@ -1,0 +1,150 @@
+//! The files that a Flux source leaves out of its artifact: defaults, `.sourceignore` files and `spec.ignore`.
+
+use std::collections::BTreeMap;
+
+use regex::Regex;
+
+use super::scan::TreeScan;
+use super::{Owner, documents};
+use crate::kustomize::files::Entry;
+use crate::model::path::RepoPath;
+
+/// The default exclusions that can match a YAML file (`sourceignore` in fluxcd/pkg).
+const DEFAULTS: &str = ".github .circleci .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml cloudbuild.yaml \
+    codeship-services.yml codeship-steps.yml .goreleaser.yml .sops.yaml .flux.yaml";
+
+/// Returns whether Flux leaves out a file by default.
+pub(super) fn is_ignored_by_default(file: &RepoPath) -> bool {
+    file.as_str().split('/').any(|part| DEFAULTS.split_whitespace().any(|name| name == part))
+}
+
+/// The ignore rules of a repository.
+#[derive(Default)]
+pub(super) struct SourceIgnore {
+    /// The `.sourceignore` file of each folder.
+    by_folder: BTreeMap<RepoPath, Patterns>,
+    /// `spec.ignore` of the `GitRepository` objects with each name. Sites often use the same name.
+    by_source: BTreeMap<String, Vec<Patterns>>,
+}
+
+impl SourceIgnore {
+    pub(super) fn read(scan: &TreeScan<'_>) -> anyhow::Result<Self> {
+        let mut rules = Self::default();
+
+        for (path, entry) in &scan.entries {
+            if path.rsplit('/').next() == Some(".sourceignore")
+                && matches!(entry, Entry::File { .. })
+                && let Ok(file) = RepoPath::parse(path)
+            {
+                let patterns = Patterns::parse(&String::from_utf8_lossy(&scan.files.read(path)?));
+                rules.by_folder.insert(file.parent(), patterns);
+            }
+        }
+
+        for file in scan.owners.iter().filter(|file| file.text.contains("ignore")) {
+            for source in documents::read(&file.text, |document| document.contains("GitRepository")).values {
+                if source["kind"] == "GitRepository"
+                    && let Some(name) = source["metadata"]["name"].as_str()
+                    && let Some(ignore) = source["spec"]["ignore"].as_str()
+                {
+                    rules.by_source.entry(name.to_owned()).or_default().push(Patterns::parse(ignore));
+                }
+            }
+        }
+
+        Ok(rules)
+    }
+
+    /// Returns the `spec.ignore` rules that may apply when `owner` deploys the folder of `kustomization`.
+    pub(super) fn find_source_rules(&self, owner: &Owner, kustomization: &RepoPath) -> Vec<&Patterns> {
+        let name = owner.manifest["spec"]["sourceRef"]["name"].as_str();
+        let same_name = name.and_then(|name| self.by_source.get(name)).into_iter().flatten();
+
+        // A source that leaves out the folder belongs to another site, unless all of them leave it out.
+        let (excluding, including): (Vec<_>, Vec<_>) =
+            same_name.partition(|patterns| patterns.excludes(kustomization.as_str()) == Some(true));
+        if including.is_empty() { excluding } else { including }
+    }
+
+    /// Returns whether a `.sourceignore` file or one of `source_rules` excludes a file.
+    pub(super) fn excludes(&self, file: &RepoPath, source_rules: &[&Patterns]) -> bool {
+        let nearest = file.folders().find_map(|folder| self.by_folder.get(&folder)?.excludes(file.below(&folder)?));
+        nearest == Some(true) || source_rules.iter().any(|patterns| patterns.excludes(file.as_str()) == Some(true))
+    }
+}
+
+/// Patterns in the format of `.gitignore`.
+pub(super) struct Patterns(Vec<Pattern>);
+
+impl Patterns {
+    fn parse(text: &str) -> Self {
+        let lines = text.lines().map(str::trim_end).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        Self(lines.filter_map(Pattern::parse).collect())
+    }
+
+    /// Returns whether the last matching pattern excludes a file, or `None` if no pattern matches.
+    fn excludes(&self, file: &str) -> Option<bool> {
+        self.0.iter().rfind(|pattern| pattern.regex.is_match(file)).map(|pattern| !pattern.is_negated)
+    }
+}
+
+struct Pattern {
+    regex: Regex,
+    is_negated: bool,
+}
+
+impl Pattern {
+    /// Returns `None` for a malformed pattern, which matches nothing.
+    fn parse(line: &str) -> Option<Self> {
+        let glob = line.strip_prefix('!').unwrap_or(line).trim_end_matches('/');
+        let mut regex = String::from(if glob.contains('/') { "^" } else { "(^|/)" });
+
+        let mut rest = glob.trim_start_matches('/');
+        while let Some(first) = rest.chars().next() {
+            let mut length = first.len_utf8();
+            match first {
+                '*' if rest.starts_with("**/") => {
+                    length = "**/".len();
+                    regex.push_str("(.*/)?");
+                }
+                '*' => regex.push_str("[^/]*"),
+                '?' => regex.push_str("[^/]"),
+                '[' => {
+                    length = rest.find(']')? + 1;
+                    regex.push_str(&rest[..length]);
+                }
+                '\\' => {
+                    length += rest[1..].chars().next()?.len_utf8();
+                    regex.push_str(&regex::escape(&rest[1..length]));
+                }
+                _ => regex.push_str(&regex::escape(&rest[..length])),
+            }
+            rest = &rest[length..];
+        }
+
+        regex.push_str(if line.ends_with('/') { "/" } else { "(/|$)" });
+        Some(Self { regex: Regex::new(&regex).ok()?, is_negated: line.starts_with('!') })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Patterns;
+
+    #[test]
+    fn last_matching_pattern_decides() {
+        for (patterns, expected) in [
+            ("*.md\n# apps", None),
+            ("/db", None),
+            ("cr.yaml/", None),
+            ("apps/*.yaml", None),
+            ("db/", Some(true)),
+            ("**/[a-c]?\\.yaml", Some(true)),
+            ("apps/**", Some(true)),
+            ("/*\n!/apps", Some(false)),
+            ("/*\n!/apps\n/apps/**/cr.yaml", Some(true)),
+        ] {
+            assert_eq!(Patterns::parse(patterns).excludes("apps/db/cr.yaml"), expected, "{patterns}");
+        }
+    }
+}
