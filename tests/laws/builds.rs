@@ -53,7 +53,7 @@ impl Checkout {
 }
 
 /// Returns what tells an object from others.
-fn key(object: &Value) -> String {
+pub(crate) fn key(object: &Value) -> String {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or("-");
     format!("{} {}/{}", text("/kind"), text("/metadata/namespace"), text("/metadata/name"))
 }

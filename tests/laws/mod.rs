@@ -15,6 +15,7 @@ mod generated;
 mod judge;
 mod kill;
 mod late;
+mod plain;
 mod played;
 mod proposal;
 mod shared;
