@@ -10,7 +10,7 @@ use super::base::{BuiltRoot, Changes, bytes, patched};
 use super::overriding_field;
 use super::without_incident::take_back;
 use crate::build::{Builder, Built, Extent};
-use crate::failure::{Kind, kind_of, refused};
+use crate::failure::{Failure, Kind, kind_of, refused};
 use crate::kustomize::files::Files;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -18,11 +18,12 @@ use crate::model::incident::{FoundIncident, Stage};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::yaml::has_same_values;
-use crate::plan::ClusterPlan;
+use crate::plan::{Change, ClusterPlan};
 use crate::redact::secret_values;
 use crate::render::edit;
 use crate::render::overlay::{ActivationMethod, FILES, Site, render};
 use crate::render::proof::{Claim, Mismatch, prove};
+use crate::render::variables::Variables;
 use crate::survey::kustomization::Kustomization;
 
 /// A root whose clusters are recovered. It knows nothing of other roots, so that several can be recovered at once.
@@ -203,7 +204,7 @@ impl RootRecovery<'_> {
         let incident = plan.incident.as_ref().context("the plan was refused")?;
         let shown = plan.cluster.id.short();
         let site = Site { root: &plan.cluster.id.root, folder, shown: &shown };
-        let overlay = render(&site, incident, &plan.changes, seen, one.method)?;
+        let overlay = render(&site, incident, &self.restore_variables(plan, &seen.backup.value)?, seen, one.method)?;
         let kustomization = &self.root.kustomization;
         let from = if one.is_kept { changes } else { &without };
         let bytes = bytes(self.files, kustomization, from)?;
@@ -225,6 +226,13 @@ impl RootRecovery<'_> {
         changes.extend(overlay.files.into_iter().map(|(path, bytes)| (path, Some(bytes))));
         changes.insert(kustomization.clone(), Some(edited));
         Ok(Some(changes))
+    }
+
+    /// Returns the changes of a plan with the Flux variables of `spec`, the backup spec that they will be applied to.
+    pub(super) fn restore_variables(&self, plan: &ClusterPlan, spec: &Value) -> anyhow::Result<Vec<Change>> {
+        let incident = plan.incident.as_ref().context("the plan was refused")?;
+        let substitution = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
+        Ok(Variables { spec, substitution }.restore(&plan.changes, incident))
     }
 
     /// Refuses a folder that holds one of the overlay's files before leeward has put it there.
@@ -253,7 +261,7 @@ impl RootRecovery<'_> {
         };
         let probe = self.build(changes, extent)?;
         let read = probe.objects.iter().filter(|built| built.object.is_cluster());
-        let read = read.map(|built| Cluster::unnamed(&wanted.root, &built.object, None));
+        let read = read.map(|built| read_unsubstituted(&wanted.root, &built.object));
         let probed = read.collect::<Result<Vec<Cluster>, _>>()?;
         if let [only] = probed.as_slice() {
             return Ok(Ok(only.clone()));
@@ -278,6 +286,19 @@ impl RootRecovery<'_> {
             )),
         })
     }
+}
+
+/// Reads a cluster whose Flux variables are not substituted yet, so that `pitr.enabled` may still be a string.
+fn read_unsubstituted(root: &RepoPath, object: &Object) -> Result<Cluster, Failure> {
+    let mut object = object.clone();
+    let variable =
+        object.value.pointer_mut("/spec/backup/pitr/enabled").filter(|value| value.is_string()).map(Value::take);
+
+    let mut cluster = Cluster::unnamed(root, &object, None)?;
+    if let Some(variable) = variable {
+        cluster.backup.value["pitr"]["enabled"] = variable;
+    }
+    Ok(cluster)
 }
 
 /// Proves the build of the result for the clusters done so far.

@@ -4,25 +4,21 @@
 use std::collections::BTreeMap;
 
 use anyhow::Context as _;
-use serde_json::Value;
 
 use super::Proven;
-use super::activation::{Activated, Planned, PlannedRoot, RootRecovery};
-use super::base::{BaseState, Changes, bytes, patched};
+use super::activation::{Planned, PlannedRoot, RootRecovery};
+use super::base::{BaseState, Changes};
 use super::by_root;
 use super::confirm::seen;
+use super::permanent::{PermanentWriter, ProofFailed, WrittenCluster};
 use super::request::RecoveryRequest;
+use super::storage_references::explain_kept_storages;
 use super::without_incident::{BaseWithoutIncident, take_back};
-use crate::build::Extent;
-use crate::failure::refused;
-use crate::kustomize::files::Files as _;
-use crate::kustomize::{Cache, Options, build};
+use crate::failure::{Kind, kind_of, refused};
 use crate::model::incident::Stage;
-use crate::model::object::PXC_KIND;
+use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
-use crate::plan::{Plan, Subject};
-use crate::render::overlay::{ActivationMethod, FILES, Site, render};
-use crate::render::{edit, manifest};
+use crate::plan::{ClusterPlan, Plan, Subject, keep_storages};
 
 /// Returns the subjects with the number of Backups on each storage, if a flag names the cluster to look at.
 ///
@@ -47,132 +43,76 @@ pub(super) fn with_held(
     subjects.into_iter().map(with).collect()
 }
 
-/// Writes and proves every root that has a cluster of the plan.
-pub(super) fn prove(state: &BaseState, bare: &BaseWithoutIncident, plan: &Plan) -> anyhow::Result<Proven> {
-    let (mut changes, mut clusters) = (Changes::new(), BTreeMap::new());
-    for (path, plans) in by_root(plan) {
+/// Writes and proves every root that has a cluster of the plan. Adds the findings about the written files to the plan, and
+/// takes out the removal of storages that a build depends on.
+pub(super) fn prove(state: &BaseState, bare: &BaseWithoutIncident, plan: &mut Plan) -> anyhow::Result<Proven> {
+    let mut changes = Changes::new();
+    let mut clusters = BTreeMap::new();
+
+    let original = plan.clone();
+    for (path, plans) in by_root(&original) {
         let kustomization = state.kustomization(path)?;
-        let mut overlays = Vec::new();
-        for (_, cluster) in &plans {
-            let standing = state.standing(&plan.incident, &cluster.cluster.id);
-            for gone in standing.into_iter().chain(bare.below(&cluster.cluster.id)) {
-                take_back(gone, &kustomization, state.files, &mut changes)?;
+        let (positions, mut plans): (Vec<usize>, Vec<ClusterPlan>) =
+            plans.into_iter().map(|(position, cluster)| (position, cluster.clone())).unzip();
+
+        for ClusterPlan { cluster, .. } in &plans {
+            for overlay in state.standing(&plan.incident, &cluster.id).into_iter().chain(bare.below(&cluster.id)) {
+                take_back(overlay, &kustomization, state.files, &mut changes)?;
             }
-            overlays.push(Planned { plan: cluster, folder: path.clone(), standing });
         }
-        let root = PlannedRoot { built: state.root(path)?, kustomization, n_readers: 1, overlays };
-        let root = RootRecovery { files: state.files, builder: state.builder, methods: &[], root: &root };
-        let activated = Settled { state, bare, root: &root }.root(&mut changes)?;
-        clusters.extend(plans.iter().map(|(position, _)| *position).zip(activated));
+
+        let written = match write_root(state, path, &plans, &mut changes) {
+            Err(error) if error.is::<ProofFailed>() && kind_of(&error) == Kind::Refused => {
+                write_root_keeping_storages(state, &plan.incident, &mut plans, &mut changes)?
+            }
+            result => result?,
+        };
+
+        for ((position, mut cluster), written) in positions.into_iter().zip(plans).zip(written) {
+            cluster.findings.extend(written.findings);
+            cluster.findings.sort_by_key(|finding| finding.level);
+            plan.clusters[position] = cluster;
+            clusters.insert(position, written.activated);
+        }
     }
+
     let before = state.differing(&mut changes)?;
     Ok(Proven { changes, clusters: clusters.into_values().collect(), before })
 }
 
-/// A root whose overlays went, while its manifests learn what these said.
-struct Settled<'a> {
-    state: &'a BaseState<'a>,
-    bare: &'a BaseWithoutIncident<'a>,
-    root: &'a RootRecovery<'a>,
+fn write_root(
+    state: &BaseState,
+    path: &RepoPath,
+    plans: &[ClusterPlan],
+    changes: &mut Changes,
+) -> anyhow::Result<Vec<WrittenCluster>> {
+    let overlays = plans.iter().map(|plan| Planned { plan, folder: path.clone(), standing: None }).collect();
+    let root =
+        PlannedRoot { built: state.root(path)?, kustomization: state.kustomization(path)?, n_readers: 1, overlays };
+    let recovery = RootRecovery { files: state.files, builder: state.builder, methods: &[], root: &root };
+
+    PermanentWriter { state, recovery: &recovery }.write(changes)
 }
 
-impl Settled<'_> {
-    /// Changes the manifest of each cluster if that proves, else adds a patch for each.
-    fn root(&self, changes: &mut Changes) -> anyhow::Result<Vec<Activated>> {
-        let planned = &self.root.root.overlays;
-        for may_edit in [true, false] {
-            let (mut tried, mut methods) = (changes.clone(), Vec::new());
-            for one in planned {
-                let is_edited = may_edit && self.in_place(one, &mut tried)?;
-                if !is_edited {
-                    self.as_patch(one, &mut tried)?;
-                }
-                methods.push((!is_edited).then_some(ActivationMethod::Append));
-            }
-            let built = match self.root.build(&tried, Extent::Whole) {
-                Ok(built) => built,
-                Err(_) if may_edit => continue,
-                Err(error) => return Err(error),
-            };
-            let Err(mismatch) = self.root.proved(planned, &built) else {
-                *changes = tried;
-                let activated = planned.iter().zip(methods);
-                return Ok(activated.map(|(one, method)| self.root.activated(one.plan, method, &built)).collect());
-            };
-            if !may_edit {
-                let fact = format!("without the overlay, `{}` would differ at `{}`", mismatch.object, mismatch.path);
-                return Err(refused(fact).hint("leeward status").into());
-            }
+/// Writes the root of `plans` without removing any storage. Refuses if that leaves nothing to do.
+fn write_root_keeping_storages(
+    state: &BaseState,
+    incident: &IncidentId,
+    plans: &mut [ClusterPlan],
+    changes: &mut Changes,
+) -> anyhow::Result<Vec<WrittenCluster>> {
+    let mut refusal = None;
+    for plan in plans.iter_mut() {
+        let Some(warning) = explain_kept_storages(state, plan)? else { continue };
+        let current = state.cluster(&plan.cluster.id).context("the cluster is gone from the base")?;
+        if state.standing(incident, &current.id).is_none() {
+            refusal = Some(refused(warning.fact.clone()).hint("merge that edit, then run this command again"));
         }
-        unreachable!("the last try returns")
+
+        keep_storages(plan, &current.backup);
+        plan.findings.push(warning);
     }
 
-    /// Changes the lines of the cluster's own manifest; `false` if that cannot be done, or if other roots read it.
-    fn in_place(&self, planned: &Planned, changes: &mut Changes) -> anyhow::Result<bool> {
-        let (id, now) = (&planned.plan.cluster.id, &planned.plan.desired.value);
-        let Some(bare) = self.bare.clusters_of(&id.root).iter().find(|cluster| cluster.id == *id) else {
-            return Ok(false);
-        };
-        if bare.backup.value == *now {
-            return Ok(true);
-        }
-        let files = patched(self.state.files, changes);
-        let options = Options { restrictor: self.root.root.built.root.restrictor, ..Options::default() };
-        let Ok(built) = build(&files, id.root.as_str(), &options, &Cache::new()) else { return Ok(false) };
-        let is_it = |value: &Value| value["kind"] == PXC_KIND && value["metadata"]["name"] == id.name.as_str();
-        // Namesakes live in other namespaces. Flux may change the namespace later: then there is only one.
-        let is_near = |value: &Value| value["metadata"]["namespace"].as_str() == id.namespace.as_deref();
-        let named = built.objects.iter().filter(|object| is_it(&object.to_json()));
-        let Some(object) = named.max_by_key(|object| is_near(&object.to_json())) else { return Ok(false) };
-        let file = RepoPath::parse(&object.origin)?;
-        let is_deployed = |folder: &RepoPath| {
-            self.state.roots.contains_key(folder) || self.state.deployed.iter().any(|root| root.path == *folder)
-        };
-        if self.state.readers.above([&file]).iter().any(|folder| *folder != id.root && is_deployed(folder)) {
-            return Ok(false);
-        }
-        // A prefix or suffix may have made its name longer.
-        let is_written = |value: &Value| {
-            let name = value["metadata"]["name"].as_str();
-            value["kind"] == PXC_KIND && name.is_some_and(|name| id.name.contains(name))
-        };
-        let block = (&bare.backup.value, now);
-        let edited =
-            manifest::changed(&bytes(self.state.files, &file, changes)?, is_written, &["spec", "backup"], block);
-        let is_edited = edited.is_some();
-        changes.extend(edited.map(|bytes| (file, Some(bytes))));
-        Ok(is_edited)
-    }
-
-    /// Adds a patch to the end of the root's own `patches`.
-    fn as_patch(&self, planned: &Planned, changes: &mut Changes) -> anyhow::Result<()> {
-        let (plan, kustomization) = (planned.plan, &self.root.root.kustomization);
-        let id = &plan.cluster.id;
-        let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let seen = self.root.seen(ActivationMethod::Append, id, changes)?.map_err(refused)?;
-        let (folder, shown) = (id.root.join("recovery")?, id.short());
-        let site = Site { root: &id.root, folder: &folder, shown: &shown };
-        let overlay = render(&site, incident, &plan.changes, &seen, ActivationMethod::Append)?;
-        let patch = overlay.files.get(&folder.join(FILES[0])?).context("the overlay has no patch")?;
-        let several = if self.root.root.overlays.len() > 1 { format!("-{}", id.name) } else { String::new() };
-        let to = [&incident.to.target, &incident.id].into_iter().find(|name| !name.is_empty());
-        let files = patched(self.state.files, changes);
-        let stem = format!("backup-{}{several}", to.map_or("storage", String::as_str));
-        let (mut name, mut number) = (format!("{stem}.yaml"), 1);
-        while files.entry(id.root.join(&name)?.as_str())?.is_some() {
-            number += 1;
-            name = format!("{stem}-{number}.yaml");
-        }
-        let file = id.root.join(&name)?;
-        // Its comments are about the incident.
-        let lines = String::from_utf8_lossy(patch);
-        let lines = lines.lines().filter(|line| !line.starts_with('#') && !line.is_empty());
-        let text: String = lines.flat_map(|line| [line, "\n"]).collect();
-        let text = format!("# Where the backups of {shown} go, over what its manifest says.\n{text}");
-        let item = edit::Item { path: name, ..overlay.item };
-        let edited = edit::insert(&bytes(self.state.files, kustomization, changes)?, &item)
-            .with_context(|| format!("failed to edit `{kustomization}`"))?;
-        changes.extend([(file, Some(text.into_bytes())), (kustomization.clone(), Some(edited))]);
-        Ok(())
-    }
+    let written = write_root(state, &plans[0].cluster.id.root, plans, changes)?;
+    refusal.map_or(Ok(written), |refusal| Err(refusal.into()))
 }

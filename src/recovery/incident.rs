@@ -13,7 +13,7 @@ use crate::cli::IncidentArgs;
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Cause, ClusterName, Incident, Stage};
+use crate::model::incident::{Action, Cause, ClusterName, FoundIncident, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::shell::quoted;
 use crate::model::target::Target;
@@ -49,15 +49,25 @@ impl BaseState<'_> {
         self.clusters_of(&incident.cluster.id().root).iter().find(|cluster| incident.cluster.names(&cluster.id))
     }
 
-    /// Returns the refusal for a merged incident whose root builds, but no longer has the recorded cluster.
-    pub(super) fn renamed_cluster_error(&self) -> Option<Failure> {
+    /// Returns the refusal for a merged incident whose root does not build, or no longer has the recorded cluster.
+    pub(super) fn missing_cluster_error(&self) -> Option<Failure> {
         let asked = self.request.incident.incident.as_ref();
-        let found = self.incidents.iter().find(|found| {
-            asked.is_none_or(|id| *id == found.incident.id)
-                && self.roots.contains_key(&found.incident.cluster.id().root)
-                && self.find_cluster(&found.incident).is_none()
-        })?;
+        let mut merged = self.incidents.iter().filter(|found| asked.is_none_or(|id| *id == found.incident.id));
 
+        for FoundIncident { incident, .. } in merged.clone() {
+            if let Some(broken) = self.broken.iter().find(|broken| broken.root.path.as_str() == incident.cluster.root) {
+                let root = broken.root.path.to_string();
+                let cause = broken.failure().fact;
+                let fact = format!("incident `{}` cannot continue until `{root}` builds again: {cause}", incident.id);
+                return Some(
+                    refused(fact).hint("correct or revert the edit that broke the build, and keep the overlay"),
+                );
+            }
+        }
+
+        let found = merged.find(|found| {
+            self.roots.contains_key(&found.incident.cluster.id().root) && self.find_cluster(&found.incident).is_none()
+        })?;
         let Incident { id, cluster, .. } = &found.incident;
         let fact = format!("incident `{id}` is for `{}`, but its root no longer has this cluster", cluster.shown());
         let hint = format!("if its name or namespace changed, correct `cluster` in {}/incident.yaml", found.folder);

@@ -21,11 +21,14 @@ mod left_out;
 mod neighbours;
 mod outage;
 mod overriding_field;
+mod permanent;
 mod plain_cleanup;
 mod plain_folder;
 mod plain_objects;
 mod readers;
 mod request;
+mod stale_overlay;
+mod storage_references;
 mod subject;
 mod summary;
 mod undecided;
@@ -136,12 +139,12 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let subjects = confirm::proved(subjects, &state, &found, now)?;
     let subjects = cleanup::with_held(subjects, request, found.stage)?;
     let unread = unread(request, &subjects);
-    let plan = plan::plan(&asked(request, &found)?, subjects, &state.clusters_except(&ids));
+    let mut plan = plan::plan(&asked(request, &found)?, subjects, &state.clusters_except(&ids));
     let (mut neighbours, mut proven) = (Neighbours::default(), None);
     if !plan.is_refused() {
         neighbours::refuse_applied(&state, &plan)?;
         let mut result = match plan.stage {
-            Stage::Cleanup => cleanup::prove(&state, &unmoved, &plan)?,
+            Stage::Cleanup => cleanup::prove(&state, &unmoved, &mut plan)?,
             _ => prove(&state, &unmoved, &plan)?,
         };
         let plain_findings = match plan.stage {

@@ -123,7 +123,7 @@ fn of_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<Option<Outage
         let fact = "no merged incident has point-in-time recovery to turn on again: merge stage protect first";
         return match state.request.incident.stage {
             Stage::Protect => Ok(None),
-            _ if let Some(failure) = state.renamed_cluster_error() => Err(failure),
+            _ if let Some(failure) = state.missing_cluster_error() => Err(failure),
             Stage::Resume => Err(usage(fact).hint("leeward status")),
             Stage::Failback | Stage::Cleanup => Err(none_merged()),
         };

@@ -54,14 +54,14 @@ impl BaseWithoutIncident<'_> {
 }
 
 impl BaseState<'_> {
-    /// Reads a root without leeward's overlays, which may not fit its manifests any more: this run renders them again. `None`
-    /// if it does not build without them either.
+    /// Reads a root whose overlays no longer fit its manifests: this run renders them again. `None` if the root does not
+    /// build without them either, or if this stage needs their effect and that cannot be told.
     pub(super) fn without_overlays(&mut self, root: &Root) -> Option<ReadRoot> {
         let mut own = self.incidents.iter().filter(|one| one.incident.cluster.root == root.path.as_str()).peekable();
         own.peek()?;
         let (kustomization, mut changes) = (self.kustomization(&root.path).ok()?, Changes::new());
         own.try_for_each(|standing| take_back(standing, &kustomization, self.files, &mut changes)).ok()?;
-        let read = ReadRoot::of(&patched(self.files, &changes), self.builder, root.clone()).ok()?;
+        let read = self.read_stale_root(root, &changes)?;
         let fact = format!(
             "`{}` does not build since its manifests changed below leeward's overlay: merging this mends it",
             root.path
@@ -186,13 +186,7 @@ pub(super) fn take_back(
     files: &dyn Files,
     changes: &mut Changes,
 ) -> anyhow::Result<()> {
-    let mut bytes = bytes(files, kustomization, changes)?;
-    for item in standing.items() {
-        let taken = edit::take_back(&bytes, &item)
-            .with_context(|| format!("failed to take `{item}` out of `{kustomization}`"))?;
-        bytes = taken.unwrap_or(bytes);
-    }
-    changes.insert(kustomization.clone(), Some(bytes));
+    deactivate_overlay(standing, kustomization, files, changes)?;
     for name in FILES {
         let path = standing.folder.join(name)?;
         if let Some(Entry::File { .. }) = files.entry(path.as_str())? {
@@ -200,4 +194,24 @@ pub(super) fn take_back(
         }
     }
     Ok(())
+}
+
+/// Removes the entry of an overlay from the kustomization of its root. Returns whether there was one.
+pub(super) fn deactivate_overlay(
+    overlay: &FoundIncident,
+    kustomization: &RepoPath,
+    files: &dyn Files,
+    changes: &mut Changes,
+) -> anyhow::Result<bool> {
+    let mut text = bytes(files, kustomization, changes)?;
+    let mut was_active = false;
+    for item in overlay.items() {
+        let edited = edit::take_back(&text, &item)
+            .with_context(|| format!("failed to take `{item}` out of `{kustomization}`"))?;
+        was_active |= edited.is_some();
+        text = edited.unwrap_or(text);
+    }
+
+    changes.insert(kustomization.clone(), Some(text));
+    Ok(was_active)
 }

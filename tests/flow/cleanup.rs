@@ -260,7 +260,7 @@ fn the_end_of_a_second_outage_is_that_of_the_first_too() {
 }
 
 #[test]
-fn a_second_patch_gets_a_name_of_its_own() {
+fn a_second_cleanup_extends_the_patch_of_the_first() {
     let world = World::gitops();
     for from in ["minio-a", "archive"] {
         let words = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", "minio-b"];
@@ -275,7 +275,7 @@ fn a_second_patch_gets_a_name_of_its_own() {
         assert_eq!(block(&world), before);
     }
     let files = world.git(&["ls-files", "clusters/prod-a/pxc/backup-*"]);
-    assert_eq!(files, "clusters/prod-a/pxc/backup-minio-b-2.yaml\nclusters/prod-a/pxc/backup-minio-b.yaml");
+    assert_eq!(files, "clusters/prod-a/pxc/backup-minio-b.yaml");
 }
 
 #[test]

@@ -3,13 +3,14 @@
 
 use std::collections::BTreeMap;
 
+use super::ClusterPlan;
 use super::affected::Affected;
-use super::changes::{Change, changes};
+use super::changes::{Change, StorageRole, changes};
 use super::desired::{Desired, read};
 use super::draft::Draft;
 use super::protect::incident;
 use super::request::{Request, Scope, Subject};
-use crate::model::backup::Storage;
+use crate::model::backup::{Backup, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage, To};
 use crate::model::shell::quoted;
@@ -47,6 +48,22 @@ pub(super) fn cleanup(request: &Request, subject: &Subject) -> Result<Desired, F
     changes.retain(|change| !matches!(change, Change::AddStorage { name, .. } if gone.contains(name)));
     changes.extend(gone.iter().map(|name| Change::RemoveStorage { name: name.clone() }));
     Ok(Desired { affected, backup: read(&block)?, incident, changes, stages: 1 })
+}
+
+/// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the overlay.
+pub fn keep_storages(plan: &mut ClusterPlan, current: &Backup) {
+    plan.changes.retain(|change| !matches!(change, Change::RemoveStorage { .. }));
+
+    // A storage of an earlier incident is only in that incident's overlay, which goes too.
+    for Storage { name, value } in current.storages.values().cloned() {
+        if !plan.desired.storages.contains_key(&name) && !plan.cluster.backup.storages.contains_key(&name) {
+            plan.changes.push(Change::AddStorage { name, value, role: StorageRole::Backups });
+        }
+    }
+
+    plan.desired.clone_from(current);
+    plan.effect.clear();
+    plan.findings.retain(|finding| finding.id != "secret-unused");
 }
 
 /// Refuses to make a state last that is not meant to. What counts is where backups go now: a later incident may have moved them.

@@ -4,6 +4,7 @@
 mod entry;
 mod kept;
 
+pub(crate) use entry::POD_FIELDS;
 pub use kept::kept_target;
 use serde_json::{Value, json};
 

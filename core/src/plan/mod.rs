@@ -29,6 +29,8 @@ use serde::Serialize;
 
 pub use affected::endpoint_of;
 pub use changes::{Change, StorageRole};
+pub use cleanup::keep_storages;
+pub(crate) use failover::POD_FIELDS;
 pub use failover::kept_target;
 pub use incident::{again, incident_id, open_incident};
 pub use request::{LeftStorage, Proof, Request, Returned, Scope, Subject};

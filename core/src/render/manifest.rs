@@ -13,6 +13,7 @@ use serde_json::{Map, Value};
 use crate::kustomize::encoding;
 use crate::model::yaml;
 use lines::Lines;
+pub(super) use write::write_document;
 
 /// A value to set at a path of keys and positions; `None` takes it out.
 #[derive(Debug, Clone, PartialEq)]

@@ -5,8 +5,11 @@
 pub mod copy;
 pub mod edit;
 pub mod manifest;
+pub mod merge_patch;
 pub mod overlay;
 pub mod patch;
 pub mod proof;
+pub mod rebase;
 pub mod restore;
 mod template;
+pub mod variables;

@@ -57,7 +57,7 @@ pub fn render(
     seen: &Cluster,
     method: ActivationMethod,
 ) -> anyhow::Result<Overlay> {
-    let target = target(&seen.carrier.object);
+    let target = patch_target(&seen.carrier.object);
     let patch = patch::patch(incident, changes, seen, site.shown)?;
     let kept = template::render("incident.yaml.j2", &json!({"i": incident}))?;
     let mut files =
@@ -78,7 +78,7 @@ pub fn render(
 }
 
 /// Returns what selects the carrier; kustomize anchors the name and takes it for a regular expression.
-fn target(object: &ObjectId) -> PatchTarget {
+pub fn patch_target(object: &ObjectId) -> PatchTarget {
     // Variables of Flux are still part of names.
     let is_special = |c: char| matches!(c, '.' | '$' | '{' | '}');
     let escaped = |text: &str| -> String {

@@ -8,6 +8,15 @@ const FIRST: [&str; 9] =
 /// Words that some readers of YAML take for something else than text.
 const WORDS: [&str; 9] = ["true", "false", "null", "yes", "no", "on", "off", "y", "n"];
 
+/// Returns a mapping or a list as a YAML document.
+pub(in crate::render) fn write_document(value: &Value) -> String {
+    let lines = match value {
+        Value::Array(items) => items.iter().flat_map(|item| element(item, 0)).collect(),
+        _ => mapping(value, 0),
+    };
+    lines.join("\n") + "\n"
+}
+
 /// Returns the lines of a field, the first without indentation.
 pub(super) fn field(key: &str, value: &Value, column: usize) -> Vec<String> {
     let key = scalar(&Value::String(key.to_owned()));

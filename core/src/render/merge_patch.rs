@@ -1,0 +1,146 @@
+//! The patch that stage `cleanup` leaves for good.
+//!
+//! Nothing renders this patch again, so it has no list index and tests no value: it applies whatever the base becomes.
+//! kustomize replaces a list of a custom resource as a whole, so a patch that moves one schedule lists all of them.
+
+use serde_json::{Value, json};
+
+use super::manifest;
+use crate::failure::{Failure, refused};
+use crate::model::backup::Schedule;
+use crate::model::cluster::Carrier;
+use crate::model::object::below;
+use crate::model::yaml;
+use crate::plan::Change;
+
+/// The comment of a patch that sets `schedule`.
+const SCHEDULES_COMMENT: &str = "# Edit its schedules here: this list replaces that of the manifest.\n";
+
+/// A JSON merge patch (RFC 7386) of a backup spec.
+pub struct MergePatch(Value);
+
+impl MergePatch {
+    /// Returns the patch that makes `changes` to `spec`.
+    ///
+    /// # Errors
+    /// Refuses to move a schedule that `spec` does not have.
+    pub fn new(spec: &Value, changes: &[Change]) -> Result<Self, Failure> {
+        let mut patch = json!({});
+
+        for change in changes {
+            match change {
+                Change::AddStorage { name, value, .. } => patch["storages"][name] = value.clone(),
+                Change::RemoveStorage { name } if spec["storages"].get(name).is_none() => {}
+                Change::RemoveStorage { name } => patch["storages"][name] = Value::Null,
+                Change::SetStorageField { storage, field, now, .. } => {
+                    *field.iter().fold(&mut patch["storages"][storage], |parent, key| &mut parent[key]) = now.clone();
+                }
+                Change::SetPitr { field, now, .. } => patch["pitr"][field] = now.clone(),
+                Change::MoveSchedule { was, now } => {
+                    if patch["schedule"].is_null() {
+                        patch["schedule"] = spec["schedule"].clone();
+                    }
+                    move_schedule(&mut patch["schedule"], was, now)?;
+                }
+            }
+        }
+
+        Ok(Self(patch))
+    }
+
+    /// Returns `spec` with the patch applied.
+    pub fn apply(&self, spec: &Value) -> Value {
+        let mut spec = spec.clone();
+        merge_values(&mut spec, &self.0);
+        if let Some(Value::Object(storages)) = spec.get_mut("storages") {
+            storages.retain(|name, _| self.0["storages"].get(name) != Some(&Value::Null));
+        }
+        spec
+    }
+
+    /// Returns a file with a strategic merge patch.
+    pub fn render(&self, carrier: &Carrier, cluster_name: &str) -> Vec<u8> {
+        let object = &carrier.object;
+        let mut document = json!({
+            "apiVersion": format!("{}/{}", object.group, object.version),
+            "kind": object.kind,
+            "metadata": {"name": object.name},
+        });
+        *split_pointer(carrier).into_iter().fold(&mut document, |parent, key| &mut parent[key]) = self.0.clone();
+
+        self.render_file(&document, cluster_name)
+    }
+
+    /// Returns a file with a JSON 6902 patch that has the same effect on `spec`.
+    pub fn render_operations(&self, carrier: &Carrier, spec: &Value, cluster_name: &str) -> Vec<u8> {
+        let mut operations = Vec::new();
+        collect_operations(&self.0, spec, &carrier.block, &mut operations);
+
+        self.render_file(&operations.into(), cluster_name)
+    }
+
+    /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines cannot be edited.
+    pub fn extend_file(&self, file: &[u8], carrier: &Carrier) -> Option<Vec<u8>> {
+        let document = yaml::documents(std::str::from_utf8(file).ok()?).ok()?.pop()?;
+        let earlier = document.pointer(&carrier.block)?;
+        let mut combined = earlier.clone();
+        merge_values(&mut combined, &self.0);
+
+        manifest::changed(file, |_| true, &split_pointer(carrier), (earlier, &combined))
+    }
+
+    fn render_file(&self, document: &Value, cluster_name: &str) -> Vec<u8> {
+        let title =
+            format!("# Where the backups of {} go, over what its manifest says.\n", cluster_name.escape_debug());
+        let note = if self.0["schedule"].is_null() { "" } else { SCHEDULES_COMMENT };
+        [&title, note, &manifest::write_document(document)].concat().into_bytes()
+    }
+}
+
+/// Returns the keys that lead to the backup spec.
+fn split_pointer(carrier: &Carrier) -> Vec<&str> {
+    carrier.block.split('/').skip(1).collect()
+}
+
+/// Changes the fields of a schedule that differ between `was` and `now`. Later build steps may set the others.
+fn move_schedule(schedules: &mut Value, was: &Schedule, now: &Schedule) -> Result<(), Failure> {
+    let is_moved = |schedule: &&mut Value| schedule["name"] == was.name || schedule["name"] == now.name;
+    let schedule = schedules.as_array_mut().into_iter().flatten().find(is_moved).and_then(Value::as_object_mut);
+    let schedule = schedule
+        .ok_or_else(|| refused(format!("schedule `{}` is not in the cluster as the patch sees it", was.name)))?;
+
+    schedule.retain(|field, _| now.value.get(field).is_some() || was.value.get(field).is_none());
+    for (field, value) in now.value.as_object().into_iter().flatten() {
+        if was.value.get(field) != Some(value) {
+            schedule.insert(field.clone(), value.clone());
+        }
+    }
+    Ok(())
+}
+
+/// Merges mappings key by key. Any other value of `patch`, also null, replaces that of `target`.
+fn merge_values(target: &mut Value, patch: &Value) {
+    match patch {
+        Value::Object(fields) if target.is_object() => {
+            for (key, value) in fields {
+                merge_values(&mut target[key], value);
+            }
+        }
+        _ => target.clone_from(patch),
+    }
+}
+
+fn collect_operations(patch: &Value, target: &Value, path: &str, operations: &mut Vec<Value>) {
+    match patch {
+        Value::Object(fields) if target.is_object() => {
+            for (key, value) in fields {
+                collect_operations(value, &target[key], &below(path, key), operations);
+            }
+        }
+        // `remove` alone would fail once the base no longer has the field.
+        Value::Null => {
+            operations.extend([json!({"op": "add", "path": path, "value": {}}), json!({"op": "remove", "path": path})])
+        }
+        _ => operations.push(json!({"op": "add", "path": path, "value": patch})),
+    }
+}

@@ -1,0 +1,64 @@
+//! Fits the patch of a merged overlay to schedules that were added, removed, reordered or given another retention since.
+//!
+//! The result is never committed. It shows what the overlay means, so that a later stage can render it again.
+
+use serde_json::{Value, json};
+
+use crate::model::cluster::Cluster;
+use crate::model::incident::Incident;
+use crate::model::yaml;
+
+/// Returns the patch with the indices that its schedules have in `cluster`, which is built without the overlay.
+///
+/// Returns `None` if a moved schedule may have been renamed, or if leeward did not write the patch.
+pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Option<Vec<u8>> {
+    let document = yaml::documents(std::str::from_utf8(patch).ok()?).ok()?.pop()?;
+    let prefix = format!("{}/schedule/", cluster.carrier.block);
+    let index_of = |operation| split_path(operation, &prefix).map(|(index, _)| index);
+    let field_of = |operation| split_path(operation, &prefix).map_or("", |(_, field)| field);
+    let operations: Vec<&Value> = document.as_array()?.iter().collect();
+
+    let schedules = &cluster.backup.schedules;
+    let has_unmoved_schedule = schedules.iter().any(|schedule| {
+        incident.from.storages.contains(&schedule.storage)
+            && !incident.schedules.iter().any(|moved| moved.was == schedule.name)
+    });
+
+    let mut rebased = Vec::new();
+    let mut recorded = incident.schedules.iter();
+    for group in operations.chunk_by(|left, right| index_of(*left) == index_of(*right)) {
+        if index_of(group[0]).is_none() {
+            rebased.extend(group.iter().copied().cloned());
+            continue;
+        }
+
+        // The patch of a planned move does not name its schedules. They are in the order of the incident's record.
+        let tests = || group.iter().copied().filter(|operation| operation["op"] == "test");
+        let tested_name = tests().find(|test| field_of(*test) == "name").and_then(|test| test["value"].as_str());
+        let name = tested_name.unwrap_or(&recorded.next()?.was);
+        let index = match schedules.iter().position(|schedule| schedule.name == name) {
+            Some(index) => index,
+            None if has_unmoved_schedule => return None,
+            None => continue,
+        };
+
+        // A retention that was edited since wins over that of the overlay.
+        let is_retention = |operation| matches!(field_of(operation), "retention" | "keep");
+        let is_edited =
+            tests().any(|test| is_retention(test) && schedules[index].value[field_of(test)] != test["value"]);
+
+        rebased.push(json!({"op": "test", "path": format!("{prefix}{index}/name"), "value": name}));
+        for operation in group.iter().copied().filter(|operation| !(is_edited && is_retention(*operation))) {
+            let mut moved = operation.clone();
+            moved["path"] = format!("{prefix}{index}/{}", field_of(operation)).into();
+            rebased.push(moved);
+        }
+    }
+
+    serde_json::to_vec(&rebased).ok()
+}
+
+/// Returns the index and the field of the schedule that an operation applies to.
+fn split_path<'a>(operation: &'a Value, prefix: &str) -> Option<(&'a str, &'a str)> {
+    operation["path"].as_str()?.strip_prefix(prefix)?.split_once('/')
+}

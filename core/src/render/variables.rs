@@ -1,0 +1,140 @@
+//! Keeps Flux variables in rendered files.
+//!
+//! A plan is computed from substituted values. Written as it is, it would turn `count: ${KEEP}` into `count: 7`.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::model::backup::Schedule;
+use crate::model::incident::Incident;
+use crate::model::substitution::Substitution;
+use crate::plan::{Change, POD_FIELDS};
+
+/// A backup spec as kustomize builds it, with the substitution that Flux applies afterwards.
+pub struct Variables<'a> {
+    /// The spec before the changes, with its variables.
+    pub spec: &'a Value,
+    pub substitution: Option<&'a Substitution>,
+}
+
+impl Variables<'_> {
+    /// Returns the changes with a variable wherever a value was taken over from one.
+    pub fn restore(&self, changes: &[Change], incident: &Incident) -> Vec<Change> {
+        let mut changes = changes.to_vec();
+        if self.substitution.is_none() {
+            return changes;
+        }
+
+        for change in &mut changes {
+            match change {
+                Change::AddStorage { value, .. } => self.restore_storage(value, incident),
+                Change::RemoveStorage { name } | Change::SetStorageField { storage: name, .. } => {
+                    *name = self.storage_key(name).to_owned();
+                }
+                Change::MoveSchedule { was, now } => self.restore_schedule(was, now),
+                Change::SetPitr { .. } => {}
+            }
+        }
+        changes
+    }
+
+    /// Restores the fields that a new storage copies from the failed storage, or from a target that the cluster lists.
+    fn restore_storage(&self, storage: &mut Value, incident: &Incident) {
+        let source = |name: &str| &self.spec["storages"][self.storage_key(name)];
+
+        // A bucket gets a suffix, so its variable matches only the start.
+        let target = source(&incident.to.target);
+        if let Some(written) = target["s3"]["bucket"].as_str()
+            && let Some(Value::String(bucket)) = storage.pointer_mut("/s3/bucket")
+            && let Some(folder) = bucket.strip_prefix(&format!("{}/", self.substitute_text(written)))
+        {
+            *bucket = format!("{written}/{folder}");
+        }
+        self.restore_value(storage, target);
+
+        for name in &incident.from.storages {
+            for field in POD_FIELDS {
+                if let Some(value) = storage.get_mut(field) {
+                    self.restore_value(value, &source(name)[field]);
+                }
+            }
+        }
+    }
+
+    fn restore_schedule(&self, was: &mut Schedule, now: &mut Schedule) {
+        let schedules = self.spec["schedule"].as_array().into_iter().flatten();
+        let mut named = schedules.filter_map(|schedule| Some((schedule["name"].as_str()?, schedule)));
+        let Some((name, written)) =
+            named.find(|(name, _)| [&was.name, &now.name].contains(&&self.substitute_text(name)))
+        else {
+            return;
+        };
+
+        for schedule in [was, now] {
+            self.restore_value(&mut schedule.value, written);
+            if schedule.value["name"] == name {
+                name.clone_into(&mut schedule.name);
+            }
+            // A plan replaces the deprecated `keep` with `retention`.
+            if let Some(count) = schedule.value.pointer_mut("/retention/count")
+                && written["retention"]["count"].is_null()
+            {
+                self.restore_value(count, &written["keep"]);
+            }
+        }
+    }
+
+    /// Replaces each part of `value` with the same part of `written` if substitution makes them equal.
+    fn restore_value(&self, value: &mut Value, written: &Value) {
+        match value {
+            Value::Object(fields) => {
+                for (key, field) in fields {
+                    self.restore_value(field, &written[key]);
+                }
+            }
+            Value::Array(items) => {
+                for (index, item) in items.iter_mut().enumerate() {
+                    self.restore_value(item, &written[index]);
+                }
+            }
+            _ => {
+                let mut substituted = written.clone();
+                if let Some(substitution) = self.substitution {
+                    substitution.fill(&mut substituted);
+                }
+                if substituted == *value {
+                    value.clone_from(written);
+                }
+            }
+        }
+    }
+
+    /// Returns the key of `storages` that becomes `name`.
+    fn storage_key<'a>(&'a self, name: &'a str) -> &'a str {
+        let mut keys = self.spec["storages"].as_object().into_iter().flat_map(|storages| storages.keys());
+        keys.find(|key| self.substitute_text(key) == name).map_or(name, String::as_str)
+    }
+
+    fn substitute_text(&self, text: &str) -> String {
+        self.substitution.map_or_else(|| text.to_owned(), |substitution| substitution.text(text))
+    }
+}
+
+/// Returns the variables that a schedule, a remaining storage or `pitr` uses in the spec `before`, but not in `after`.
+pub fn find_replaced(before: &Value, after: &Value) -> BTreeSet<String> {
+    let schedules = before["schedule"].as_array().into_iter().flatten();
+    let schedules = schedules.zip(after["schedule"].as_array().into_iter().flatten());
+    let storages = before["storages"].as_object().into_iter().flatten();
+    let storages = storages.filter_map(|(name, storage)| Some((storage, after["storages"].get(name)?)));
+
+    let parts = schedules.chain(storages).chain([(&before["pitr"], &after["pitr"])]);
+    parts.flat_map(|(before, after)| &list_variables(before) - &list_variables(after)).collect()
+}
+
+/// Returns the names of the variables in a value. Their defaults are left out, since they may be secret.
+fn list_variables(value: &Value) -> BTreeSet<String> {
+    let text = value.to_string().replace("$$", "");
+    let read_name = |rest: &str| rest.chars().take_while(|c| c.is_ascii_alphanumeric() || *c == '_').collect();
+    text.split("${").skip(1).map(read_name).collect()
+}
