@@ -191,6 +191,13 @@ pub struct ClusterArgs {
 }
 
 impl ClusterArgs {
+    /// Returns the flags for a suggested command about a cluster with the context `configured` in `leeward.yaml`.
+    #[must_use]
+    pub fn for_context(&self, configured: Option<&str>) -> Self {
+        let context = self.context.as_deref().map(|flag| configured.unwrap_or(flag).to_owned());
+        Self { context, ..self.clone() }
+    }
+
     /// Returns whether a flag names it.
     pub fn is_named(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()

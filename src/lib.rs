@@ -15,10 +15,11 @@ mod http_client;
 mod process;
 pub mod recovery;
 pub mod s3;
+pub mod sites;
 pub mod verbose;
 
 pub use leeward_core::{
-    backups, diagnose, failure, model, plan, preview, publish, redact, render, report, survey, verify,
+    backups, diagnose, failure, fleet, model, plan, preview, publish, redact, render, report, survey, verify,
 };
 /// The built-in builder.
 pub use leeward_kustomize as kustomize;

@@ -13,5 +13,6 @@ mod push;
 mod repo;
 mod script;
 mod skip;
+mod two_sites;
 mod verify;
 mod world;

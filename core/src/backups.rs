@@ -7,9 +7,7 @@ use crate::failure::Failure;
 use crate::model::backup::Backup;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
-
-/// What has the operator delete the data with the object.
-const DELETES_DATA: &str = "percona.com/delete-backup";
+use crate::model::version::{Quirk, Rules, Version};
 
 /// The most runs to come that are counted for an estimate.
 const MOST: usize = 10_000;
@@ -47,17 +45,19 @@ pub enum Kept {
     ScheduleGone,
     /// Its schedule keeps all.
     NoLimit,
+    /// It has the labels of crVersion 1.15 or older, which the retention of newer operators does not select.
+    LegacyLabels,
 }
 
 words! { Kept:
     Retention "retention", Unfinished "unfinished", Deleting "deleting", OnDemand "on-demand", Failed "failed",
-    ScheduleGone "schedule-gone", NoLimit "no-limit"
+    ScheduleGone "schedule-gone", NoLimit "no-limit", LegacyLabels "legacy-labels"
 }
 
 impl Kept {
     /// Returns whether it stays until somebody deletes it.
     pub fn is_for_somebody(self) -> bool {
-        matches!(self, Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit)
+        matches!(self, Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit | Self::LegacyLabels)
     }
 }
 
@@ -69,23 +69,33 @@ impl HeldBackup {
 }
 
 /// Returns the Backups of a cluster that are still there, the oldest first. As long as one is left, its storage and its
-/// Secrets are needed: to restore it, or to delete it.
+/// Secrets are needed: to restore it, or to delete it. Without `operator`, its version is taken from `crVersion`.
 ///
 /// # Errors
 /// Refuses a backup block that the operator refuses too.
-pub fn held(cluster: &ClusterState, backups: &[BackupObject], now: Timestamp) -> Result<Vec<HeldBackup>, Failure> {
+pub fn held(
+    cluster: &ClusterState,
+    backups: &[BackupObject],
+    operator: Option<Version>,
+    now: Timestamp,
+) -> Result<Vec<HeldBackup>, Failure> {
     let block = cluster.backup()?;
+    let cr_version = Version::parse(&cluster.cr_version).ok();
+    // With unknown versions, never promise that a backup stays.
+    let rules = operator.or(cr_version).and_then(|_| Rules::new(operator, cr_version).ok());
+    let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
+
     let is_own =
         |backup: &&BackupObject| backup.cluster == cluster.meta.name && backup.meta.namespace == cluster.meta.namespace;
     let mut own: Vec<&BackupObject> = backups.iter().filter(is_own).collect();
     own.sort_by_key(|backup| (backup.meta.created, &backup.meta.name));
     let held = |backup: &&BackupObject| {
-        let (kept, runs_left) = kept(backup, &block, &own);
+        let (kept, runs_left) = kept(backup, &block, &own, prunes_legacy);
         let of = block.schedules.iter().find(|schedule| Some(&schedule.name) == backup.schedule.as_ref());
         let cron = of.filter(|_| !cluster.is_paused).and_then(|schedule| Cron::parse(&schedule.cron));
         HeldBackup {
             about: runs_left.and_then(|runs| about(runs, cron.as_ref(), now)),
-            leaves_data: !backup.meta.finalizers.iter().any(|finalizer| finalizer == DELETES_DATA),
+            leaves_data: backup.data_finalizer(rules.as_ref()).is_none(),
             secrets: secrets(backup, &block),
             backup: (*backup).clone(),
             kept,
@@ -97,7 +107,7 @@ pub fn held(cluster: &ClusterState, backups: &[BackupObject], now: Timestamp) ->
 
 /// Returns what keeps a Backup, and after how many more good ones of its schedule it goes; `own` are all of the cluster, the
 /// oldest first. The operator counts those that it is deleting too, which are the oldest.
-fn kept(backup: &BackupObject, block: &Backup, own: &[&BackupObject]) -> (Kept, Option<u64>) {
+fn kept(backup: &BackupObject, block: &Backup, own: &[&BackupObject], prunes_legacy: bool) -> (Kept, Option<u64>) {
     let is_good = |other: &&&BackupObject| other.schedule == backup.schedule && other.state == BackupState::Succeeded;
     if backup.meta.deleted.is_some() {
         return (Kept::Deleting, None);
@@ -111,7 +121,11 @@ fn kept(backup: &BackupObject, block: &Backup, own: &[&BackupObject]) -> (Kept, 
     let Some(name) = &backup.schedule else { return (Kept::OnDemand, None) };
     let Some(schedule) = block.schedule(name) else { return (Kept::ScheduleGone, None) };
     let (Some(count), _) = schedule.keeps() else { return (Kept::NoLimit, None) };
-    let good = own.iter().filter(is_good);
+    let is_selected = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
+    if !is_selected(backup) {
+        return (Kept::LegacyLabels, None);
+    }
+    let good = own.iter().filter(is_good).filter(|other| is_selected(other));
     let newer = good.skip_while(|other| other.meta.name != backup.meta.name).skip(1).count();
     (Kept::Retention, Some(count.saturating_sub(newer as u64)))
 }
@@ -169,7 +183,30 @@ mod tests {
 
     fn of(cluster: &Value, backups: &[Value]) -> Vec<HeldBackup> {
         let backups = BackupObject::read_all(backups, "1.20.0");
-        held(&ClusterState::read(cluster), &backups, "2026-11-22T10:00:00Z".parse().unwrap()).unwrap()
+        held(&ClusterState::read(cluster), &backups, None, "2026-11-22T10:00:00Z".parse().unwrap()).unwrap()
+    }
+
+    #[test]
+    fn legacy_labels_and_finalizers_count_only_for_operators_that_know_them() {
+        let mut legacy = backup("old", 20, None);
+        legacy["metadata"]["labels"] = json!({"ancestor": "1a2b3-daily", "cluster": "c1", "type": "cron"});
+        legacy["metadata"]["finalizers"] = json!(["delete-s3-backup"]);
+        let cases = [
+            ("", Kept::Retention, false),
+            ("1.15.1", Kept::Retention, false),
+            ("1.16.0", Kept::LegacyLabels, false),
+            ("1.17.0", Kept::LegacyLabels, false),
+            ("1.18.0", Kept::LegacyLabels, true),
+        ];
+
+        for (version, kept, leaves_data) in cases {
+            let mut cluster = cluster();
+            cluster["spec"]["crVersion"] = json!(version);
+            let found = of(&cluster, std::slice::from_ref(&legacy)).remove(0);
+
+            assert_eq!((found.kept, found.leaves_data), (kept, leaves_data), "{version}");
+            assert_eq!(found.about.is_some(), kept == Kept::Retention, "{version}");
+        }
     }
 
     #[test]

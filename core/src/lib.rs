@@ -23,6 +23,7 @@ macro_rules! words {
 pub mod backups;
 pub mod diagnose;
 pub mod failure;
+pub mod fleet;
 pub mod model;
 pub mod plan;
 pub mod preview;

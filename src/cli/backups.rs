@@ -9,7 +9,7 @@ use super::flags::context;
 
 /// Arguments of `backups`.
 #[derive(Debug, Clone, Args)]
-#[command(mut_args = context("Kubeconfig context of the cluster"))]
+#[command(mut_args = context("Kubeconfig context of the cluster [default: that in leeward.yaml, else the current one]"))]
 pub struct BackupsArgs {
     /// Which API server
     #[command(flatten)]
@@ -31,9 +31,9 @@ pub struct BackupsArgs {
     #[arg(help_heading = "Copy")]
     pub copy_to: Option<String>,
     /// The GitOps repository with leeward.yaml, or a folder in it
-    #[arg(help_heading = "Copy", default_value = ".")]
+    #[arg(help_heading = "Repository", default_value = ".")]
     pub repo: PathBuf,
     /// Revision with leeward.yaml [default: the remote's default branch, else the checked-out one]
-    #[arg(help_heading = "Copy")]
+    #[arg(help_heading = "Repository")]
     pub base: Option<String>,
 }

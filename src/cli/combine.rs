@@ -49,13 +49,30 @@ const NEEDS: [(&[&str], &[&str], &[&str]); 14] = [
 /// What is wrong with a combination.
 type Fault = (ErrorKind, String);
 
+/// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`, which clap takes for a flag.
+fn attach_cluster_names(words: impl Iterator<Item = OsString>) -> Vec<OsString> {
+    let mut attached: Vec<OsString> = Vec::new();
+    for word in words {
+        match attached.last_mut() {
+            Some(flag)
+                if (flag == "--cluster" || flag == "--exclude") && word.as_encoded_bytes().starts_with(b"-/") =>
+            {
+                flag.push("=");
+                flag.push(word);
+            }
+            _ => attached.push(word),
+        }
+    }
+    attached
+}
+
 impl Cli {
     /// Returns the command line as typed, with the variables that it leaves room for.
     ///
     /// # Errors
     /// Returns what clap says: a usage error, or the help that was asked for.
     pub fn read(words: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
-        Self::of(Self::command(), words.into_iter().map(Into::into).collect())
+        Self::of(Self::command(), attach_cluster_names(words.into_iter().map(Into::into)))
     }
 
     /// Returns a command line without a verb, which asks for the overview; none if something else is wrong with it.
@@ -108,6 +125,10 @@ impl Cli {
     /// Combines what no table says.
     fn combine(&mut self, matches: &ArgMatches) -> Result<(), Fault> {
         match &mut self.verb {
+            Verb::Plan(args) => {
+                args.recovery.incident.look = Some(args.live.clone()).filter(ClusterArgs::is_named);
+                Ok(())
+            }
             Verb::Propose(args) => {
                 let (pull, incident) = (&args.pull, &mut args.recovery.incident);
                 // A backup that proves the target is looked for there: in stage resume, or if the target failed before.

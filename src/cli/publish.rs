@@ -41,7 +41,7 @@ pub struct PullArgs {
     pub reopen: bool,
     /// Add a preview to the pull request from these saved live objects, repeatable
     pub live: Vec<PathBuf>,
-    /// Kubeconfig context of the cluster
+    /// Kubeconfig context of the clusters that have none in leeward.yaml
     ///
     /// With it, the pull request shows a preview, and --stage resume finds the backup that it needs.
     pub context: Option<String>,

@@ -8,11 +8,13 @@ use serde::Serialize;
 
 use super::ClusterArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
+use super::flags::context;
 use super::publish::{PipelineArgs, PullArgs, PushArgs};
 use crate::model::incident::{Action, Stage};
 
 /// Arguments of `plan`.
 #[derive(Debug, Args)]
+#[command(mut_args = context("Kubeconfig context of the clusters that have none in leeward.yaml"))]
 pub struct PlanArgs {
     /// What to recover
     #[command(flatten)]
@@ -21,6 +23,9 @@ pub struct PlanArgs {
     pub out: Option<PathBuf>,
     /// Print the commands that make this change without Git, while the forge or the controller is down. leeward runs none
     pub direct: bool,
+    /// Which API server
+    #[command(flatten)]
+    pub live: ClusterArgs,
 }
 
 /// Arguments of `propose`.

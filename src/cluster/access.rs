@@ -53,19 +53,33 @@ impl Access {
         Self { context: context.cloned(), kubeconfig: kubeconfig.cloned(), deadline, request_timeout }
     }
 
+    /// Returns whether a context or a kubeconfig is named explicitly.
+    pub fn is_named(&self) -> bool {
+        self.context.is_some() || self.kubeconfig.is_some()
+    }
+
     /// Returns whether anything leads to an API server: a kubeconfig that is named or lies where it usually does, or a pod.
     pub fn is_there(&self) -> bool {
         kubeconfigs(self).is_ok()
     }
 }
 
-/// Returns the way to the server, and what to call it for people.
-pub(super) fn connect(access: &Access, runtime: &Runtime) -> anyhow::Result<(Wire, String)> {
+/// A client for one API server.
+pub(super) struct Connection {
+    pub(super) wire: Wire,
+    /// The context and the server, for messages.
+    pub(super) described: String,
+    pub(super) context: Option<String>,
+}
+
+/// Creates the client without sending a request.
+pub(super) fn connect(access: &Access, runtime: &Runtime) -> anyhow::Result<Connection> {
     let started = Instant::now();
-    let (mut config, named, plugin) = match kubeconfigs(access)? {
-        None => (pod()?, "the cluster this runs in".to_owned(), None),
+    let (mut config, context, plugin) = match kubeconfigs(access)? {
+        None => (pod()?, None, None),
         Some(paths) => chosen(&kubeconfig::read(&paths)?, access, runtime)?,
     };
+    let named = context.as_ref().map_or("the cluster this runs in".to_owned(), |name| format!("context `{name}`"));
     let uri = &config.cluster_url;
     let (Some(scheme), Some(host)) = (uri.scheme_str(), uri.host()) else {
         return Err(refused(format!("the server of {named} is not a URL with a scheme and a host"))
@@ -78,7 +92,7 @@ pub(super) fn connect(access: &Access, runtime: &Runtime) -> anyhow::Result<(Wir
     config.default_retry = false;
     let client = client(config, plugin.as_deref(), access, runtime)?;
     let described = format!("{named} at `{server}`");
-    Ok((Wire::new(client, server, started, access), described))
+    Ok(Connection { wire: Wire::new(client, server, started, access), described, context })
 }
 
 /// Returns the kubeconfigs that give the settings of the connection; `None` where the pod's service account does.
@@ -108,8 +122,12 @@ fn pod() -> anyhow::Result<Config> {
     Config::incluster().map_err(no_pod).context("failed to use the service account of the pod")
 }
 
-/// Returns the settings of the context that a kubeconfig gives, what to call it, and its credential plugin.
-fn chosen(chosen: &Chosen, access: &Access, runtime: &Runtime) -> anyhow::Result<(Config, String, Option<String>)> {
+/// Returns the settings of the context that a kubeconfig gives, its name, and its credential plugin.
+fn chosen(
+    chosen: &Chosen,
+    access: &Access,
+    runtime: &Runtime,
+) -> anyhow::Result<(Config, Option<String>, Option<String>)> {
     let Used { name, plugin, has_proxy } = chosen
         .context(access.context.as_deref())
         .with_context(|| format!("failed to use kubeconfig {}", chosen.named))?;
@@ -121,7 +139,7 @@ fn chosen(chosen: &Chosen, access: &Access, runtime: &Runtime) -> anyhow::Result
         config.proxy_url = proxy::of_environment(&config.cluster_url).with_context(failed)?;
     }
     plain_token(&mut config).with_context(failed)?;
-    Ok((config, format!("context `{name}`"), plugin))
+    Ok((config, Some(name), plugin))
 }
 
 /// Takes the line end off a token, with which kube would not send it, and refuses one that kube would panic over.

@@ -72,6 +72,7 @@ pub struct Cluster {
     discovery: Discovery,
     /// For people.
     described: String,
+    context: Option<String>,
 }
 
 impl Cluster {
@@ -80,8 +81,8 @@ impl Cluster {
         let no_runtime = |error| outside(format!("no runtime for the cluster: {error}"));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
         match access::connect(access, &runtime) {
-            Ok((wire, described)) => {
-                Ok(Self { runtime: Some(runtime), wire, discovery: Discovery::default(), described })
+            Ok(access::Connection { wire, described, context }) => {
+                Ok(Self { runtime: Some(runtime), wire, discovery: Discovery::default(), described, context })
             }
             Err(error) => {
                 runtime.shutdown_background();
@@ -98,6 +99,11 @@ impl Cluster {
     /// Sets the deadline for all requests from now on.
     pub fn give(&mut self, time: Duration) {
         self.wire.give(time);
+    }
+
+    /// Returns the kubeconfig context, or `None` for the service account of a pod.
+    pub fn context(&self) -> Option<&str> {
+        self.context.as_deref()
     }
 
     /// Returns the context and the server, without credentials.

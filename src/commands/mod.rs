@@ -11,6 +11,7 @@ mod diagnose;
 mod files;
 mod key;
 mod known;
+mod live_cluster;
 mod merge_preview;
 mod next;
 mod objects;

@@ -44,7 +44,11 @@ impl Command {
 
     /// Adds the stage and what confirms it, as this run had them.
     pub(super) fn staged(&mut self, args: &RecoveryArgs) -> &mut Self {
-        self.typed(&args.incident, &["action", "incident", "reason", "diagnosis", "activation"])
+        self.typed(&args.incident, &["action", "incident", "reason", "diagnosis", "activation"]);
+        match &args.incident.look {
+            Some(look) if args.incident.stage != Stage::Protect => self.cluster(look),
+            _ => self,
+        }
     }
 
     /// Adds the flags of this run that the verb has too, but some.

@@ -115,7 +115,7 @@ pub(super) fn after(recovery: &Recovery, args: &RecoveryArgs) -> Option<String> 
         command.flag("--incident", Some(&recovery.plan.incident.to_string()));
         command.flag("--cluster", Some(&waiting.cluster.id.to_string()));
         if let Some(look) = &args.incident.look {
-            command.cluster(look);
+            command.cluster(&look.for_context(recovery.config.context(&waiting.cluster.id)));
         }
         command.switch("--test-backup", true).line()
     })

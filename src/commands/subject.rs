@@ -23,6 +23,8 @@ pub(super) fn find(cluster: &Cluster, named: &[String]) -> anyhow::Result<(Strin
         [one] => Some(one.rsplit_once(':').map_or(one.as_str(), |(_, rest)| rest)),
         _ => return Err(refused("only one cluster can be diagnosed at a time").hint(HINT).into()),
     };
+    // `-` stands for a namespace that Git does not have.
+    let wanted = wanted.map(|name| name.strip_prefix("-/").unwrap_or(name));
     if let Some((namespace, name)) = wanted.and_then(|wanted| wanted.split_once('/')) {
         return Ok((namespace.to_owned(), name.to_owned()));
     }

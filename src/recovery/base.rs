@@ -264,9 +264,9 @@ impl<'a> BaseState<'a> {
 
 /// A root that was built and read.
 pub(super) struct ReadRoot {
-    root: Root,
+    pub root: Root,
     built: Built,
-    clusters: Vec<Cluster>,
+    pub clusters: Vec<Cluster>,
     /// The kustomization that a folder of plain manifests lacks.
     created: Changes,
     conversion_refusal: Option<Failure>,

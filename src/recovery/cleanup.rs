@@ -9,39 +9,13 @@ use super::Proven;
 use super::activation::{Planned, PlannedRoot, RootRecovery};
 use super::base::{BaseState, Changes};
 use super::by_root;
-use super::confirm::seen;
 use super::permanent::{PermanentWriter, ProofFailed, WrittenCluster};
-use super::request::RecoveryRequest;
 use super::storage_references::explain_kept_storages;
 use super::without_incident::{BaseWithoutIncident, take_back};
 use crate::failure::{Kind, kind_of, refused};
-use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
-use crate::plan::{ClusterPlan, Plan, Subject, keep_storages};
-
-/// Returns the subjects with the number of Backups on each storage, if a flag names the cluster to look at.
-///
-/// # Errors
-/// Fails if the cluster cannot be read.
-pub(super) fn with_held(
-    subjects: Vec<Subject>,
-    request: &RecoveryRequest,
-    stage: Stage,
-) -> anyhow::Result<Vec<Subject>> {
-    let Some(access) = request.cluster.as_ref().filter(|_| stage >= Stage::Failback) else { return Ok(subjects) };
-    let with = |subject: Subject| {
-        let old = subject.incident_in_base.as_ref().map(|incident| incident.from.storages.clone()).unwrap_or_default();
-        let (mut held, mut ending) = (BTreeMap::new(), Vec::new());
-        for backup in seen(access, &subject.current)? {
-            let is_ending = backup.meta.deleted.is_some() && old.contains(&backup.storage);
-            ending.extend(is_ending.then_some(backup.meta.name));
-            *held.entry(backup.storage).or_default() += 1;
-        }
-        Ok(Subject { held: Some(held), ending, ..subject })
-    };
-    subjects.into_iter().map(with).collect()
-}
+use crate::plan::{ClusterPlan, Plan, keep_storages};
 
 /// Writes and proves every root that has a cluster of the plan. Adds the findings about the written files to the plan, and
 /// takes out the removal of storages that a build depends on.

@@ -3,20 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Context as _;
 use jiff::Timestamp;
 
 use super::backup_proof::{Claim, refuted};
 use super::base::BaseState;
 use super::bounds::bounds;
 use super::incident::Found;
-use crate::cluster::{Access, Cluster, Listing};
-use crate::failure::{outside, refused};
-use crate::model;
+use super::live::{LiveBackups, Lookup};
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
-use crate::model::object::{BACKUP_KIND, PXC_GROUP};
-use crate::model::observed::BackupObject;
 use crate::plan::{Proof, Subject};
 
 /// Returns the subjects, for stage resume with the proof of their new storages.
@@ -26,6 +21,7 @@ use crate::plan::{Proof, Subject};
 pub(super) fn proved(
     subjects: Vec<Subject>,
     state: &BaseState,
+    live: &LiveBackups,
     found: &Found,
     now: Timestamp,
 ) -> anyhow::Result<Vec<Subject>> {
@@ -36,10 +32,19 @@ pub(super) fn proved(
     let claims = subjects.iter().filter_map(|subject| claim(state, &subject.bare.id, found, now).transpose());
     let claims = claims.collect::<anyhow::Result<Vec<Claim<'_>>>>()?;
     let name = state.request.incident.confirmed_backup.as_deref();
-    let proof = |claim: &Claim<'_>| match (&state.request.cluster, verdicts.is_empty()) {
-        (_, false) => claim.by_verdict(verdicts, name),
-        (Some(access), true) => Ok(claim.by_backups(&seen(access, claim.cluster)?, name)),
-        (None, true) => Ok(by_word(&claims, name)),
+    let proof = |claim: &Claim<'_>| {
+        if !verdicts.is_empty() {
+            return claim.by_verdict(verdicts, name);
+        }
+
+        Ok(match live.find(&claim.cluster.id)? {
+            Lookup::Found(backups) => claim.by_backups(backups, name),
+            Lookup::NotRequested => by_word(&claims, name),
+            Lookup::Unknown(reason) => {
+                let advice = reason.hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
+                refuted(format!("the cluster's Backups were not read: {}{advice}", reason.fact))
+            }
+        })
     };
     let proofs = claims.iter().map(|claim| Ok((claim.cluster.id.clone(), proof(claim)?)));
     let mut proofs = proofs.collect::<anyhow::Result<BTreeMap<ClusterId, Proof>>>()?;
@@ -76,19 +81,4 @@ fn by_word(claims: &[Claim<'_>], named: Option<&str>) -> Proof {
         )),
         _ => Proof::Word,
     }
-}
-
-/// Reads the Backups of a cluster.
-pub(super) fn seen(access: &Access, cluster: &model::cluster::Cluster) -> anyhow::Result<Vec<BackupObject>> {
-    let id = &cluster.id;
-    let namespace = id.namespace.as_ref().ok_or_else(|| {
-        refused(format!("Git does not say which namespace `{}` is in", id.name)).hint("--verdict FILE")
-    })?;
-    let listing = Listing::within((PXC_GROUP, "v1", BACKUP_KIND), namespace);
-    let listed = Cluster::connect(access)?.list(&listing).map_err(|trouble| {
-        let hint = trouble.hint.unwrap_or_else(|| "--verdict FILE".to_owned());
-        outside(trouble.fact).hint(hint)
-    });
-    let listed = listed.with_context(|| format!("failed to look for a backup of `{}`", id.short()))?;
-    Ok(listed.iter().map(BackupObject::read).filter(|backup| backup.cluster == id.name).collect())
 }

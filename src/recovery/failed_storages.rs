@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 
 use super::base::BaseState;
-use super::confirm::seen;
 use super::incident::Found;
+use super::live::{LiveBackups, Lookup};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
@@ -53,6 +53,7 @@ pub(super) fn left<'a>(state: &BaseState, found: &'a Found) -> Vec<(LeftStorage,
 /// Fails if the cluster cannot be read.
 pub(super) fn returned(
     state: &BaseState,
+    live: &LiveBackups,
     place: &LeftStorage,
     incident: &Incident,
     cluster: &Cluster,
@@ -60,7 +61,9 @@ pub(super) fn returned(
     let named = state.request.incident.confirmed_backup.as_ref();
     let opened_at: Option<Timestamp> = incident.opened_at.parse().ok();
     let is_there = |storage: &str| cluster.backup.storages.get(storage).is_some_and(|storage| place.is_at(storage));
-    for (_, verdict) in &state.request.verdicts {
+    // The same endpoint may be a different server at another site.
+    let verdicts = state.request.verdicts.iter().map(|(_, verdict)| verdict);
+    for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
         let is_since = verdict.at.parse::<Timestamp>().ok() > opened_at;
         let backup = verdict.backup.as_ref().filter(|backup| backup.state == "Succeeded" && is_there(&backup.storage));
         if let Some(backup) = backup.filter(|backup| is_since && named.is_none_or(|name| *name == backup.name)) {
@@ -68,15 +71,17 @@ pub(super) fn returned(
         }
     }
     let is_listed = cluster.backup.storages.keys().any(|name| is_there(name));
-    let Some(access) = state.request.cluster.as_ref().filter(|_| is_listed) else {
-        return Ok(named.map_or(Returned::Unproven, |name| Returned::Claimed(name.clone())));
+    let lookup = if is_listed { live.find(&cluster.id)? } else { Lookup::NotRequested };
+    let backups = match lookup {
+        Lookup::Found(backups) => backups,
+        Lookup::Unknown(_) => return Ok(Returned::Unproven),
+        Lookup::NotRequested => return Ok(named.map_or(Returned::Unproven, |name| Returned::Claimed(name.clone()))),
     };
-    let backups = seen(access, cluster)?;
-    let proves = backups.into_iter().find(|backup| {
+    let proves = backups.iter().find(|backup| {
         backup.state == BackupState::Succeeded
             && backup.meta.created > opened_at
             && is_there(&backup.storage)
             && named.is_none_or(|name| *name == backup.meta.name)
     });
-    Ok(proves.map_or(Returned::Unproven, |backup| Returned::Seen(backup.meta.name)))
+    Ok(proves.map_or(Returned::Unproven, |backup| Returned::Seen(backup.meta.name.clone())))
 }

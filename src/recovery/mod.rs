@@ -16,8 +16,10 @@ mod destination;
 mod diagnosis;
 mod direct;
 mod failed_storages;
+mod fleet;
 mod incident;
 mod left_out;
+mod live;
 mod neighbours;
 mod outage;
 mod overriding_field;
@@ -44,6 +46,7 @@ use crate::failure::{refused, usage};
 use crate::git::{Base, Commit, Repository};
 use crate::kustomize::files::Files;
 use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::model::name::object_name;
@@ -68,6 +71,7 @@ pub use branches::{Branches, read as branches_of};
 pub use clusters::one_cluster;
 pub use config::{config_in, config_text, uncommitted_config};
 pub use diagnosis::Diagnosis;
+pub use fleet::load_fleet;
 pub use outage::storages_in_use;
 pub use plain_folder::build_manifests;
 pub use request::RecoveryRequest;
@@ -85,6 +89,8 @@ pub struct Recovery {
     remotes: Vec<String>,
     /// Who built, with everything that was parsed.
     builder: Builder,
+    /// `leeward.yaml`.
+    pub config: Config,
     /// The storage that failed, as named.
     pub storage: String,
     /// The target's name.
@@ -135,9 +141,10 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let found = incident::find(&state, &chosen, now)?;
     let ids: BTreeSet<ClusterId> = chosen.iter().map(|choice| choice.cluster.clone()).collect();
     let unmoved = state.without((&found.id, found.stage), &ids)?;
-    let subjects = subject::subjects(&state, &unmoved, &chosen, &found)?;
-    let subjects = confirm::proved(subjects, &state, &found, now)?;
-    let subjects = cleanup::with_held(subjects, request, found.stage)?;
+    let live = live::LiveBackups::new(&state, &ids);
+    let subjects = subject::subjects(&state, &live, &unmoved, &chosen, &found)?;
+    let mut subjects = confirm::proved(subjects, &state, &live, &found, now)?;
+    live.count_by_storage(&mut subjects, found.stage)?;
     let unread = unread(request, &subjects);
     let mut plan = plan::plan(&asked(request, &found)?, subjects, &state.clusters_except(&ids));
     let (mut neighbours, mut proven) = (Neighbours::default(), None);
@@ -174,6 +181,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     Ok(Recovery {
         heads,
         remotes: tree.remote_addresses()?,
+        config: state.config,
         storage: chosen[0].storage.clone(),
         target: target.unwrap_or_default(),
         clock: found.clock,

@@ -9,6 +9,7 @@ use super::clusters::Choice;
 use super::config::own_config_with;
 use super::failed_storages::{left, returned};
 use super::incident::Found;
+use super::live::LiveBackups;
 use super::without_incident::BaseWithoutIncident;
 use crate::failure::{Failure, usage};
 use crate::model::cluster::Cluster;
@@ -26,13 +27,14 @@ use crate::render::proof::produced_secrets;
 /// Returns the subjects of the plan, in the order of the choice.
 pub(super) fn subjects(
     state: &BaseState,
+    live: &LiveBackups,
     bare: &BaseWithoutIncident,
     chosen: &[Choice],
     found: &Found,
 ) -> anyhow::Result<Vec<Subject>> {
     let left = left(state, found);
     let subject = |choice: &Choice| {
-        let subject = subject(state, bare, choice, (found, &left));
+        let subject = subject(state, live, bare, choice, (found, &left));
         subject.with_context(|| format!("failed to plan for `{}`", choice.cluster.short()))
     };
     chosen.iter().map(subject).collect()
@@ -41,6 +43,7 @@ pub(super) fn subjects(
 /// Returns one subject.
 fn subject(
     state: &BaseState,
+    live: &LiveBackups,
     bare: &BaseWithoutIncident,
     choice: &Choice,
     (found, left): (&Found, &[(LeftStorage, &Incident)]),
@@ -69,7 +72,7 @@ fn subject(
     let targets = state.config.targets.keys().chain(entry.into_iter().flat_map(|entry| entry.targets.keys()));
     let renamed_secrets = renamed(&secrets, target.as_ref());
     let left = left.iter().map(|(place, incident)| {
-        Ok(LeftStorage { returned: returned(state, place, incident, &current)?, ..place.clone() })
+        Ok(LeftStorage { returned: returned(state, live, place, incident, &current)?, ..place.clone() })
     });
     Ok(Subject {
         storage: choice.storage.clone(),
@@ -85,6 +88,7 @@ fn subject(
         below,
         proof: Proof::Word,
         held: None,
+        backups_unknown: None,
         ending: Vec::new(),
         left: left.collect::<anyhow::Result<_>>()?,
         targets: targets.cloned().collect(),

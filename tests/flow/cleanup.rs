@@ -37,7 +37,13 @@ fn clean_up(world: &World, found: Option<&[Value]>, more: &[&str]) -> Run {
 fn merged(world: &World, stage: &str, found: Option<&[Value]>, more: &[&str]) -> Run {
     let mut words = [&["propose", "--stage", stage], more].concat();
     let list = |found| (path("pxc-a", "perconaxtradbclusterbackups", ""), backups(found));
-    let config = found.map(|found| server(world, [list(found)]).to_str().unwrap().to_owned());
+    let cluster = || {
+        let built = world.leeward(&["build", "clusters/prod-a/pxc"]).stdout;
+        let objects = leeward::model::yaml::documents(&built).unwrap();
+        let cluster = objects.into_iter().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap();
+        (path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster)
+    };
+    let config = found.map(|found| server(world, [list(found), cluster()]).to_str().unwrap().to_owned());
     words.extend(config.iter().flat_map(|config| ["--context", "prod-a", "--kubeconfig", config]));
     let run = world.leeward(&words);
     if run.code == 0 {

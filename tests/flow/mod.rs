@@ -42,6 +42,7 @@ mod released;
 mod resume;
 mod selection;
 mod short;
+mod sites;
 mod spelled;
 mod spoken;
 mod status;

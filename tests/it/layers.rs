@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The rooms that each room may name, beside itself.
-const ARROWS: [(&str, &[&str]); 25] = [
+const ARROWS: [(&str, &[&str]); 27] = [
     ("kustomize", &[]),
     ("failure", &[]),
     ("process", &[]),
@@ -16,6 +16,8 @@ const ARROWS: [(&str, &[&str]); 25] = [
     ("plan", &["failure", "model", "redact", "survey"]),
     ("render", &["failure", "kustomize", "model", "plan"]),
     ("preview", &["failure", "model", "redact", "survey"]),
+    ("fleet", &["failure", "model", "preview", "survey"]),
+    ("sites", &["cluster", "failure", "fleet", "model"]),
     ("verify", &["failure", "model"]),
     ("backups", &["failure", "model"]),
     ("publish", &["model", "survey"]),
@@ -36,6 +38,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
             "cluster",
             "diagnose",
             "failure",
+            "fleet",
             "git",
             "kustomize",
             "model",
@@ -43,6 +46,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
             "render",
             "redact",
             "report",
+            "sites",
             "survey",
             "verify",
         ],
@@ -59,6 +63,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
             "cluster",
             "diagnose",
             "failure",
+            "fleet",
             "forge",
             "git",
             "kustomize",
@@ -71,6 +76,7 @@ const ARROWS: [(&str, &[&str]); 25] = [
             "render",
             "report",
             "s3",
+            "sites",
             "survey",
             "verify",
         ],

@@ -18,8 +18,6 @@ use crate::{operator, program};
 const NAMESPACE: &str = "copied";
 /// The user of the old storage, who may not read everything at first.
 const READER: [&str; 2] = ["reader", "sesame-only-on-loopback"];
-/// Where copies from the old storage go.
-const COPIES: &str = "c1/copies/copied/c1/old";
 
 /// A part of one backup alone.
 const SECOND: &str = "ibdata1.00000000000000000001";
@@ -46,7 +44,7 @@ fn backup(day: &str, old: &Minio) -> Value {
 }
 
 /// Returns an entry of `storages`.
-fn storage(server: &Minio, bucket: &str, secret: &str) -> Value {
+pub(crate) fn storage(server: &Minio, bucket: &str, secret: &str) -> Value {
     let mut s3 =
         json!({"bucket": bucket, "endpointUrl": server.endpoint(), "region": "us-east-1", "credentialsSecret": secret});
     if server.endpoint().starts_with("https") {
@@ -128,7 +126,7 @@ fn make(cluster: &Kubernetes, old: &Minio, new: &Minio, ca: &str) {
 }
 
 /// Runs the script in a folder; nothing that it prints is a key.
-fn copy(bed: &Bed, folder: &Path) -> Output {
+pub(crate) fn copy(bed: &Bed, folder: &Path) -> Output {
     let own = ["rclone", "kubectl"].map(|name| program::path(name).unwrap().parent().unwrap().display().to_string());
     let path = [own.join(":"), search_path()].join(":");
     let mut sh = bed.tool("sh");
@@ -140,19 +138,19 @@ fn copy(bed: &Bed, folder: &Path) -> Output {
 }
 
 /// Returns the keys of the copies that begin so, without what all have in common.
-fn copied(new: &Minio, start: &str) -> Vec<String> {
-    let objects = new.objects("pxc-b", &format!("{COPIES}/{start}")).unwrap();
-    objects.into_iter().map(|(key, _)| key[COPIES.len() + 1..].to_owned()).collect()
+fn copied(new: &Minio, copies: &str, start: &str) -> Vec<String> {
+    let objects = new.objects("pxc-b", &format!("{copies}/{start}")).unwrap();
+    objects.into_iter().map(|(key, _)| key[copies.len() + 1..].to_owned()).collect()
 }
 
 /// Compares the objects of a backup with their copies byte for byte, and returns how many there are.
-fn compared(old: &Minio, new: &Minio, name: &str) -> usize {
+fn compared(old: &Minio, new: &Minio, copies: &str, name: &str) -> usize {
     let before = old.objects("pxc-a", &format!("c1/{name}")).unwrap();
     let own = before.into_iter().map(|(key, _)| key["c1/".len()..].to_owned()).filter(|key| !key.contains("fuller"));
     let own: Vec<String> = own.collect();
-    assert_eq!(own, copied(new, name));
+    assert_eq!(own, copied(new, copies, name));
     for key in &own {
-        let (from, to) = (format!("it/pxc-a/c1/{key}"), format!("it/pxc-b/{COPIES}/{key}"));
+        let (from, to) = (format!("it/pxc-a/c1/{key}"), format!("it/pxc-b/{copies}/{key}"));
         assert_eq!(old.mc(&["cat", &from]).unwrap(), new.mc(&["cat", &to]).unwrap(), "{key}");
     }
     own.len()
@@ -175,6 +173,8 @@ pub(crate) fn copies_are_whole_before_they_are_marked_and_a_second_run_continues
     old.user(READER[0], READER[1], "reads").unwrap();
     make(cluster, &old, &new, &std::fs::read_to_string(bed.folder("copied-pki").join("ca.crt")).unwrap());
 
+    let uid = cluster.kubectl(&["get", "pxc/c1", "-n", NAMESPACE, "-o=jsonpath={.metadata.uid}"]).unwrap();
+    let copies = format!("c1/copies/copied/c1/{uid}/old");
     let kubeconfig = cluster.kubeconfig().display().to_string();
     let flags = ["backups", "--cluster", "copied/c1", "--kubeconfig", &kubeconfig, "--copy-to", "new"];
     let printed = bed.leeward(&folder).args(flags).output().unwrap();
@@ -186,8 +186,8 @@ pub(crate) fn copies_are_whole_before_they_are_marked_and_a_second_run_continues
     let first = copy(bed, &folder);
     assert_eq!(first.status.code(), Some(1), "{first:?}");
     for (day, is_complete) in [("20", true), ("21", false), ("22", false)] {
-        let (name, restore) = (objects_of(day), folder.join(format!("restores/b{day}.yaml")));
-        let keys = copied(&new, &name);
+        let (name, restore) = (objects_of(day), folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml")));
+        let keys = copied(&new, &copies, &name);
         assert_eq!(keys.contains(&format!("{name}.md5")), is_complete, "{keys:?} {first:?}");
         assert!(keys.contains(&format!("{name}/ibdata1.00000000000000000000")), "{keys:?} {first:?}");
         assert_eq!(restore.exists(), is_complete, "{first:?}");
@@ -198,11 +198,11 @@ pub(crate) fn copies_are_whole_before_they_are_marked_and_a_second_run_continues
     let said = String::from_utf8_lossy(&second.stderr).into_owned();
     assert!(said.contains("b22 is being deleted") && said.contains("\n1 not copied"), "{second:?}");
     for (day, count) in [("20", 5), ("21", 6)] {
-        assert_eq!(compared(&old, &new, &objects_of(day)), count);
-        let restore = folder.join(format!("restores/b{day}.yaml")).display().to_string();
+        assert_eq!(compared(&old, &new, &copies, &objects_of(day)), count);
+        let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml")).display().to_string();
         cluster.kubectl(&["create", "--dry-run=server", "--validate=strict", "-f", &restore]).unwrap();
     }
-    assert_eq!(copied(&new, "binlog_"), ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]);
+    assert_eq!(copied(&new, &copies, "binlog_"), ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]);
     assert_eq!(new.objects("pxc-b", "c1/binlogs").unwrap(), [], "the collector's location");
     cluster
         .kubectl(&[

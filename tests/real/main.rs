@@ -11,6 +11,7 @@ mod argo_parts;
 mod bed;
 mod certificate;
 mod copied;
+mod copied_sites;
 mod diagnosed;
 mod faults;
 mod fidelity;
@@ -38,6 +39,7 @@ mod room;
 mod run;
 #[path = "../script.rs"]
 mod script;
+mod sites;
 #[path = "../skip.rs"]
 mod skip;
 mod smoke;
@@ -46,6 +48,8 @@ mod storage;
 mod stores;
 mod story;
 mod synced;
+#[path = "../two_sites.rs"]
+mod two_sites;
 
 use run::Test;
 
@@ -157,6 +161,7 @@ const TESTS: &[Test] = &[
     test!(STORAGE, smoke::the_storage_keeps_what_a_key_may_put_and_has_it_after_a_restart),
     test!(STORAGE, smoke::the_storage_says_what_keeps_it_from_writing),
     test!(COPIED, copied::copies_are_whole_before_they_are_marked_and_a_second_run_continues),
+    test!(COPIED, copied_sites::each_restore_reads_the_data_of_its_own_cluster),
     // First of those with the operator: its schedules take eight minutes.
     test!(STORY, story::the_operator_prunes_no_good_backup_too_many_at_any_stage),
     test!(COPIED, keys::a_refused_key_is_replaced_and_ends_once_no_secret_has_it),
@@ -217,6 +222,7 @@ const TESTS: &[Test] = &[
     test!(FLUX, gitops::flux_applies_each_folder_and_says_which_it_refuses),
     test!(ARGO, gitops::argo_cd_syncs_both_ways_and_heals_where_it_is_told_to),
     test!(ARGO, gitops::argo_cd_shows_what_a_changed_checkout_would_change),
+    test!(FLUX, sites::an_incident_keeps_two_sites_with_the_same_names_apart),
     test!(FLUX, moved::flux_hands_over_or_recreates_what_the_preview_says),
     test!(FLUX, fidelity::flux_does_what_the_preview_says),
     test!(ARGO, fidelity::argo_cd_does_what_the_preview_says),

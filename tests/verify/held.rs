@@ -38,7 +38,7 @@ fn cluster() -> Value {
     };
     json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
-        "metadata": {"namespace": "pxc", "name": "c1", "generation": 1},
+        "metadata": {"namespace": "pxc", "name": "c1", "uid": "u-c1", "generation": 1},
         "spec": {"crVersion": "1.19.0", "backup": {
             "storages": {"old": s3("pxc-a/c1", 9), "new": s3("pxc-b/c1", 8), "volumes": {"type": "filesystem"}},
             "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "new",
@@ -133,10 +133,10 @@ fn the_script_marks_a_copy_last_and_nothing_that_it_names_acts() {
         assert_eq!(output.status.code(), Some(1), "{output:?}");
         let position = |what: &str| calls.lines().position(|line| line.contains(what));
         let marker =
-            position("copyto --checksum FROM_1:pxc-a/c1/d1-full.md5 TO:pxc-b/c1/copies/pxc/c1/old/d1-full.md5");
-        assert_eq!((marker.is_some(), at("restores/d1.yaml").exists()), (is_marked, is_marked), "{calls}");
-        assert!(!is_marked || marker > position("copy --checksum FROM_1:pxc-a/c1 "), "{calls}");
-        assert!(!at("restores/d3.yaml").exists(), "{calls}");
+            position("copyto --checksum FROM_1:pxc-a/c1/d1-full.md5 TO:pxc-b/c1/copies/pxc/c1/u-c1/old/d1-full.md5");
+        assert_eq!((marker.is_some(), at("restores/pxc/c1/u-c1/d1.yaml").exists()), (is_marked, is_marked), "{calls}");
+        assert!(!is_marked || marker > position("copy --checksum FROM_1:pxc-a/c1/ "), "{calls}");
+        assert!(!at("restores/pxc/c1/u-c1/d3.yaml").exists(), "{calls}");
     }
 }
 
@@ -168,7 +168,7 @@ fn copies_go_to_a_target_of_leeward_yaml_too() {
     for part in [
         "_TO_ENDPOINT=https://minio.b.example:9000",
         "\nkeys TO minio-b-credentials\n",
-        "\"$TO\"pxc-dr/copies/pxc/c1/old",
+        "\"$TO\"pxc-dr/copies/pxc/c1/u-c1/old",
     ] {
         assert!(run.stdout.contains(part), "{part}: {}", run.stdout);
     }

@@ -1,7 +1,7 @@
 //! `verify` as a whole process on a repository and an API server that plays the controller, the operator and what goes
 //! wrong. What the real ones do is in `tests/real`.
 
-mod api;
+pub(crate) mod api;
 mod applied;
 mod backup;
 mod bytes;

@@ -13,8 +13,6 @@ use super::suspect::Suspect;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState};
 
-/// The finalizers by which a Backup's data goes with it.
-const DELETES: [&str; 2] = ["percona.com/delete-backup", "delete-s3-backup"];
 /// How long a Backup whose storage is well may take to go.
 const GOING: SignedDuration = SignedDuration::from_mins(2);
 
@@ -138,7 +136,7 @@ fn going(observed: &Observed, place: &str, is_failing: bool) -> Vec<Going> {
         backup.meta.deleted.is_some_and(|deleted| is_failing || observed.at.duration_since(deleted) > GOING)
     };
     let going = |backup: &BackupObject| {
-        let index = backup.meta.finalizers.iter().position(|finalizer| DELETES.contains(&finalizer.as_str()))?;
+        let index = backup.data_finalizer(None)?;
         Some(Going {
             name: backup.meta.name.clone(),
             storage: backup.storage.clone(),

@@ -174,6 +174,11 @@ impl Storage {
         }
     }
 
+    /// Returns [`Self::place`], unless it has a Flux variable whose value is not in Git.
+    pub fn resolved_location(&self) -> Option<String> {
+        self.place().filter(|location| !location.contains("${"))
+    }
+
     /// Returns the Secret with the keys.
     pub fn credentials_secret(&self) -> Option<&str> {
         self.text("credentialsSecret")

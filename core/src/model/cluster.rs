@@ -13,7 +13,9 @@ use super::object::{Object, ObjectId};
 use super::path::RepoPath;
 use crate::failure::Failure;
 
-/// What tells one cluster of the repository from another.
+/// The identity of a cluster. Namespace and name alone are not unique: sites that share a base repeat them.
+///
+/// The root stands for the site. [`crate::fleet::Fleet`] decides which API server that is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct ClusterId {
     /// The root it is deployed by.
@@ -27,6 +29,11 @@ impl ClusterId {
     /// Returns `namespace/name`, the namespace as `-` where it is not known.
     pub fn short(&self) -> String {
         format!("{}/{}", self.namespace.as_deref().unwrap_or("-"), self.name)
+    }
+
+    /// Returns whether the cluster is in `namespace`, or Git does not say where it is.
+    pub fn may_be_in(&self, namespace: &str) -> bool {
+        self.namespace.as_deref().is_none_or(|own| own == namespace)
     }
 
     /// Returns whether `[ROOT:][NAMESPACE/]NAME` names it.

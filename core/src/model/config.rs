@@ -69,12 +69,23 @@ impl Config {
 
     /// Returns what is written for a cluster, under its long or any shorter name.
     pub fn cluster(&self, id: &ClusterId) -> Option<&ClusterEntry> {
-        self.most_specific(id, |_| true)
+        // An entry that only adds a context does not hide the settings of a shorter key.
+        self.most_specific(id, |entry| !entry.has_only_context())
     }
 
     /// Returns the kubeconfig context of a cluster, from the most specific entry that sets one.
     pub fn context(&self, id: &ClusterId) -> Option<&str> {
         self.most_specific(id, |entry| entry.context.is_some())?.context.as_deref()
+    }
+
+    /// Returns the context of a cluster if it differs from the context `used`.
+    pub fn conflicting_context(&self, id: &ClusterId, used: Option<&str>) -> Option<&str> {
+        self.context(id).filter(|configured| used.is_some_and(|used| used != *configured))
+    }
+
+    /// Returns whether any cluster has a context.
+    pub fn has_contexts(&self) -> bool {
+        self.clusters.values().any(|entry| entry.context.is_some())
     }
 
     fn most_specific(&self, id: &ClusterId, accepts: impl Fn(&ClusterEntry) -> bool) -> Option<&ClusterEntry> {
@@ -87,6 +98,11 @@ impl Config {
 }
 
 impl ClusterEntry {
+    fn has_only_context(&self) -> bool {
+        let Self { context, operator_version, targets, binlogs_empty } = self;
+        context.is_some() && operator_version.is_none() && targets.is_empty() && binlogs_empty.is_none()
+    }
+
     /// Checks every value.
     fn check(&self) -> Result<(), Failure> {
         if self.context.as_ref().is_some_and(|name| name.trim().is_empty() || name.contains(char::is_control)) {

@@ -60,6 +60,10 @@ pub enum Quirk {
     HurriesCollector,
     /// The scripts of backups sign for `us-west-2` if a storage has no region.
     AssumesRegion,
+    /// The finalizer `delete-s3-backup` deletes the data of a Backup.
+    HonoursLegacyFinalizer,
+    /// Retention selects Backups by the labels of crVersion 1.15 and older.
+    PrunesByLegacyLabels,
 }
 
 /// A version as the operator numbers them.
@@ -164,7 +168,8 @@ impl Rules {
             Quirk::PanicsOnEvery => operator >= 12,
             Quirk::RestoresBlindly | Quirk::MixesNamesakes => operator <= 13,
             Quirk::CountsFailedJobs => (13..=14).contains(&operator),
-            Quirk::CutsJobNames => operator <= 15,
+            Quirk::CutsJobNames | Quirk::PrunesByLegacyLabels => operator <= 15,
+            Quirk::HonoursLegacyFinalizer => operator <= 17,
             Quirk::TakesLease => operator >= 17,
             Quirk::MarksGaps | Quirk::HasSidecar => operator >= 19,
             Quirk::CollectsBlindly => cr <= 13,
@@ -176,7 +181,7 @@ impl Rules {
     /// Returns whether retention deletes anything: operators from 1.16 on look for labels that older clusters do not give
     /// their Backups.
     pub fn prunes(&self) -> bool {
-        self.operator.minor < 16 || self.cr.minor >= 16
+        self.has(Quirk::PrunesByLegacyLabels) || self.cr.minor >= 16
     }
 }
 

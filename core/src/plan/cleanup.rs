@@ -151,8 +151,12 @@ pub(super) fn findings(subject: &Subject, desired: &Desired) -> Vec<Finding> {
 fn kept(subject: &Subject, storages: &[String]) -> Finding {
     let names = storages.join("`, `");
     let Some(held) = &subject.held else {
-        let fact = format!("storages stay, since nobody looked for backups there: `{names}`");
-        return Finding::warn("backups-not-read", fact).hint("--context NAME");
+        let fact = format!("storages stay, because their Backups were not read: `{names}`");
+        let (fact, hint) = match &subject.backups_unknown {
+            Some(reason) => (format!("{fact}; {}", reason.fact), reason.hint.clone()),
+            None => (fact, Some("--context NAME".to_owned())),
+        };
+        return Finding { hint, ..Finding::warn("backups-not-read", fact) };
     };
     let count: usize = storages.iter().filter_map(|name| held.get(name)).sum();
     let fact = format!("storages stay while Backups need them, {count} now: `{names}`");

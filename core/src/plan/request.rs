@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::Date;
 
+use crate::failure::Failure;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Cause, Incident, Stage};
@@ -88,6 +89,8 @@ pub struct Subject {
     pub left: Vec<LeftStorage>,
     /// How many Backup objects name each storage, for stage `cleanup`; `None` if nobody looked.
     pub held: Option<BTreeMap<String, usize>>,
+    /// The reason why `held` is missing although an API server was selected.
+    pub backups_unknown: Option<Failure>,
     /// The Backups on storages that failed which are being deleted, for stage `failback`.
     pub ending: Vec<String>,
 }

@@ -20,6 +20,8 @@ pub struct Copies {
     /// The context and the kubeconfig that this run used; empty where none was named.
     pub context: String,
     pub kubeconfig: String,
+    /// The local folder for the restore manifests.
+    pub restores: String,
     /// What stays where it is, and why.
     pub left_out: Vec<String>,
     /// The storages. The one that copies go to is called `TO`.
@@ -53,13 +55,11 @@ pub struct BackupCopy {
     pub uid: String,
     /// The storage that has it.
     pub remote: String,
-    /// `BUCKET/PREFIX` that holds its objects, now and then.
+    /// `BUCKET/PREFIX` that holds its objects.
     pub from: String,
-    pub to: String,
+    pub to: Destinations,
     /// What its objects begin with.
     pub name: String,
-    /// The manifest that restores the copy.
-    pub restore: String,
 }
 
 /// Binlogs to copy.
@@ -68,16 +68,27 @@ pub struct BinlogCopy {
     /// The storage entry.
     pub storage: String,
     pub remote: String,
-    /// `BUCKET/PREFIX`, now and then.
+    /// `BUCKET/PREFIX` that holds them.
     pub from: String,
-    pub to: String,
-    /// The part of a manifest that restores with them.
-    pub pitr: String,
+    pub to: Destinations,
+}
+
+/// The folders on the target that may hold a copy, each with the YAML that restores from it.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Destinations {
+    /// `BUCKET/PREFIX` that the script copies to.
+    pub folder: String,
+    pub manifest: String,
+    /// The folder of earlier releases, shared by clusters with the same name. A copy there is reused if it equals the source.
+    pub legacy_folder: String,
+    pub legacy_manifest: String,
 }
 
 /// Where a copy lies, as a restore needs it.
 #[derive(Debug, Clone, Serialize)]
 pub struct Source {
+    /// The context and the API server of the cluster that the data belongs to.
+    pub server: String,
     pub verifies_tls: bool,
     /// The `s3` block, its bucket with the prefix.
     pub s3: Map<String, Value>,

@@ -65,7 +65,7 @@ pub struct HeldLine {
     pub destination: String,
     /// What all its objects take; null where nobody listed them.
     pub bytes: Option<u64>,
-    /// What keeps it: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `unfinished`, `deleting`.
+    /// What keeps it: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
     pub kept: &'static str,
     /// After how many more good backups of its schedule retention deletes it.
     pub runs_left: Option<u64>,
@@ -147,6 +147,7 @@ fn until(held: &HeldBackup) -> String {
         (Kept::OnDemand, ..) => "you delete it: on-demand".to_owned(),
         (Kept::Failed, ..) => "you delete it: failed".to_owned(),
         (Kept::ScheduleGone, ..) => format!("you delete it: {schedule} is no schedule any more"),
+        (Kept::LegacyLabels, ..) => "you delete it: retention ignores its old labels".to_owned(),
         (Kept::NoLimit, ..) => format!("you delete it: {schedule} keeps all"),
     };
     let is_pruned = held.kept == Kept::Retention && held.leaves_data;

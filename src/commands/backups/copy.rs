@@ -4,12 +4,13 @@
 use super::target;
 use crate::backups::HeldBackup;
 use crate::cli::BackupsArgs;
+use crate::commands::live_cluster::LiveCluster;
 use crate::failure::refused;
 use crate::model::backup::{Backup, Storage};
 use crate::model::name::object_name;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::model::target::{SecretKey, prefix};
-use crate::render::copy::{BackupCopy, BinlogCopy, Copies, Remote, Source, pitr, restore};
+use crate::render::copy::{BackupCopy, BinlogCopy, Copies, Destinations, Remote, Source, pitr, restore};
 use crate::s3::{Place, Style, Trust, Unasked};
 use crate::verify::Destination;
 
@@ -18,8 +19,12 @@ struct Copying<'a> {
     /// Namespace and name of the cluster.
     cluster: (&'a str, &'a str),
     target: Storage,
-    /// `BUCKET/PREFIX` that holds a folder for each storage.
+    /// `BUCKET/PREFIX/copies/NAMESPACE/CLUSTER`, which clusters with the same name share.
     folder: String,
+    /// The subfolder of this cluster.
+    instance: String,
+    /// The context and the API server, for a comment in each manifest.
+    server: String,
     copies: Copies,
 }
 
@@ -29,22 +34,25 @@ struct Copying<'a> {
 /// Refuses a target that cannot take copies, and a run that would copy nothing.
 pub(super) fn copies(
     args: &BackupsArgs,
+    live: &LiveCluster,
     (state, block, held): (&ClusterState, &Backup, &[HeldBackup]),
     to: &str,
 ) -> anyhow::Result<Copies> {
     let cluster = (state.meta.namespace.as_str(), state.meta.name.as_str());
-    let target = target::find(args, cluster, block, to)?;
+    let target = target::find(args, live, block, to)?;
     let unusable = |why: String| refused(format!("`{to}` cannot take copies: {why}")).hint("--copy-to NAME");
     let remote = remote("TO", &target).map_err(unusable)?;
     let (bucket, path) = target.bucket_and_prefix();
     let start = if path.is_empty() { bucket } else { format!("{bucket}/{path}") };
+    let instance = instance_id(live, state);
     // The script may run elsewhere.
     let kubeconfig = args.live.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
     let copies = Copies {
         cluster: format!("{}/{}", cluster.0, cluster.1),
         target: to.to_owned(),
         namespace: cluster.0.to_owned(),
-        context: args.live.context.clone().unwrap_or_default(),
+        context: live.client.context().unwrap_or_default().to_owned(),
+        restores: format!("restores/{}/{}/{instance}", cluster.0, cluster.1),
         kubeconfig: kubeconfig.map(|file| file.to_string_lossy().into_owned()).unwrap_or_default(),
         left_out: Vec::new(),
         remotes: vec![remote],
@@ -57,7 +65,7 @@ pub(super) fn copies(
     if collected.is_some_and(|collected| format!("{collected}/").starts_with(&place)) {
         return Err(unusable(format!("the binlog collector writes below `{folder}`, where copies go")).into());
     }
-    let mut copying = Copying { cluster, target, folder, copies };
+    let mut copying = Copying { cluster, target, folder, instance, server: live.client.describe(), copies };
     for held in held {
         if copying.is_wanted(&args.storage, &written(&held.backup, block)) {
             copying.backup(held, block)?;
@@ -73,6 +81,14 @@ pub(super) fn copies(
         return Err(refused(format!("there is nothing to copy to `{to}`{why}")).hint("--storage NAME").into());
     }
     Ok(copying.copies)
+}
+
+/// Returns a folder name that distinguishes a cluster from those with the same name on other API servers.
+///
+/// Context names differ between machines, and in-cluster endpoints repeat between sites. The UID does neither.
+fn instance_id(live: &LiveCluster, state: &ClusterState) -> String {
+    object_name("UID", &state.meta.uid)
+        .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
 }
 
 /// Returns the storage that a Backup wrote to, as it wrote it down; the entry of that name may have changed since.
@@ -111,23 +127,22 @@ impl Copying<'_> {
             self.copies.left_out.push(format!("Backup `{name}` is {state}"));
             return Ok(());
         }
-        let copied = self.place(&written(backup, block)).and_then(|(remote, to)| {
+        let copied = self.add_remote(&written(backup, block)).and_then(|remote| {
             let found = Destination::parse(&backup.destination).ok_or("its location is not in a bucket")?;
             let (path, objects) = found.path.rsplit_once('/').unwrap_or(("", &found.path));
             // These become patterns of rclone.
             prefix(path).map_err(|failure| failure.fact)?;
             prefix(&objects.replace(':', "-")).map_err(|failure| failure.fact)?;
             let slash = if path.is_empty() { "" } else { "/" };
-            Ok((remote, format!("{}{slash}{path}", found.bucket), to, objects.to_owned()))
+            Ok((remote, format!("{}{slash}{path}", found.bucket), objects.to_owned()))
         });
         match copied {
-            Ok((remote, from, to, objects)) => self.copies.backups.push(BackupCopy {
+            Ok((remote, from, objects)) => self.copies.backups.push(BackupCopy {
                 backup: name.clone(),
                 uid: backup.meta.uid.clone(),
                 remote,
                 from,
-                restore: restore(self.cluster, name, (&self.source(&to), &objects))?,
-                to,
+                to: self.destinations(&backup.storage, |source| restore(self.cluster, name, (source, &objects)))?,
                 name: objects,
             }),
             Err(why) => self.copies.left_out.push(format!("Backup `{name}`: {why}")),
@@ -142,21 +157,21 @@ impl Copying<'_> {
             self.copies.left_out.push(fact);
             return Ok(());
         }
-        match self.place(storage) {
-            Ok((remote, to)) => {
+        match self.add_remote(storage) {
+            Ok(remote) => {
                 let (bucket, path) = storage.bucket_and_prefix();
                 let slash = if path.is_empty() { "" } else { "/" };
                 let from = format!("{bucket}{slash}{path}");
-                let pitr = pitr(&storage.name, &self.source(&to))?;
-                self.copies.binlogs.push(BinlogCopy { storage: storage.name.clone(), remote, from, to, pitr });
+                let to = self.destinations(&storage.name, |source| pitr(&storage.name, source))?;
+                self.copies.binlogs.push(BinlogCopy { storage: storage.name.clone(), remote, from, to });
             }
             Err(why) => self.copies.left_out.push(format!("binlogs on `{}`: {why}", storage.name)),
         }
         Ok(())
     }
 
-    /// Returns what the script calls a storage, and the folder for its copies.
-    fn place(&mut self, storage: &Storage) -> Result<(String, String), String> {
+    /// Returns the name of a storage's rclone remote, which is added if it is new.
+    fn add_remote(&mut self, storage: &Storage) -> Result<String, String> {
         prefix(&storage.name).map_err(|failure| failure.fact)?;
         let found = remote("", storage)?;
         let remotes = &mut self.copies.remotes;
@@ -168,7 +183,24 @@ impl Copying<'_> {
             remotes.push(Remote { name: name.clone(), ..found });
             name
         });
-        Ok((name, format!("{}/{}", self.folder, storage.name)))
+        Ok(name)
+    }
+
+    /// Returns the folders for the copies of a storage, each with the manifest that `render` makes for it.
+    fn destinations(
+        &self,
+        storage: &str,
+        render: impl Fn(&Source) -> anyhow::Result<String>,
+    ) -> anyhow::Result<Destinations> {
+        let folder = format!("{}/{}/{storage}", self.folder, self.instance);
+        let legacy_folder = format!("{}/{storage}", self.folder);
+
+        Ok(Destinations {
+            manifest: render(&self.source(&folder))?,
+            legacy_manifest: render(&self.source(&legacy_folder))?,
+            folder,
+            legacy_folder,
+        })
     }
 
     /// Returns a folder of the target as a restore needs it.
@@ -176,7 +208,7 @@ impl Copying<'_> {
         let mut s3 = self.target.value["s3"].as_object().cloned().unwrap_or_default();
         s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
         s3.insert("bucket".to_owned(), folder.into());
-        Source { verifies_tls: self.target.verifies_tls(), s3 }
+        Source { server: self.server.clone(), verifies_tls: self.target.verifies_tls(), s3 }
     }
 }
 

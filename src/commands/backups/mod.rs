@@ -10,18 +10,19 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::Answer;
+use super::live_cluster::{LiveCluster, Selector};
 use super::next::Command;
 use super::objects::{Lister, count};
 use super::reach::access;
 use super::subject;
 use crate::backups::{HeldBackup, held};
 use crate::cli::{BackupsArgs, Format};
-use crate::cluster::Cluster;
 use crate::failure::{Failure, outside, refused};
 use crate::model::backup::{Backup, Storage};
 use crate::model::live::Trouble;
 use crate::model::name::nearest;
 use crate::model::shell::quoted;
+use crate::model::version::Version;
 use crate::report::{BackupsReport, HeldLine, StorageLine};
 use crate::verify::Destination;
 
@@ -30,20 +31,28 @@ const DEADLINE: Duration = Duration::from_mins(1);
 
 /// Runs the verb.
 pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
-    let cluster = Cluster::connect(&access(&args.live, DEADLINE))?;
-    let (namespace, name) = subject::find(&cluster, args.cluster.as_slice())?;
-    let read = subject::read(&cluster, &namespace, &name)?;
-    let (state, backups) = read.ok_or_else(|| subject::absent(&cluster, &namespace, &name))?;
+    let selector = Selector {
+        repo: &args.repo,
+        base: args.base.as_deref(),
+        names: args.cluster.as_slice(),
+        access: access(&args.live, DEADLINE),
+    };
+    let live = selector.connect()?;
+    let LiveCluster { client: cluster, namespace, name, .. } = &live;
+
+    let read = subject::read(cluster, namespace, name)?;
+    let (state, backups) = read.ok_or_else(|| subject::absent(cluster, namespace, name))?;
     let block = state.backup()?;
-    let all = held(&state, &backups, now)?;
+    let operator = live.id.as_ref().and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
+    let all = held(&state, &backups, operator.map(Version::parse).transpose()?, now)?;
     let known = block.storages.keys().chain(all.iter().map(|held| &held.backup.storage)).map(String::as_str).collect();
     refuse_unknown(&args.storage, &known)?;
     let is_asked = |storage: &str| args.storage.is_empty() || args.storage.iter().any(|name| name == storage);
     let all: Vec<HeldBackup> = all.into_iter().filter(|held| is_asked(&held.backup.storage)).collect();
-    let copies = args.copy_to.as_deref().map(|to| copy::copies(args, (&state, &block, &all), to)).transpose()?;
+    let copies = args.copy_to.as_deref().map(|to| copy::copies(args, &live, (&state, &block, &all), to)).transpose()?;
     let lister = Lister {
-        cluster: &cluster,
-        namespace: &namespace,
+        cluster,
+        namespace,
         reads_secrets: args.read_secrets,
         keys: None,
         environment: None,
@@ -60,7 +69,7 @@ pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow:
         at: now,
         storages: names.into_iter().map(|name| StorageLine::of(name, block.uses(name), &all)).collect(),
         backups: all.iter().zip(sizes).map(|(held, size)| HeldLine::of(held, size)).collect(),
-        next: next(args, (&namespace, &name), &all, &block).filter(|_| copies.is_none()),
+        next: next(args, &live, &all, &block).filter(|_| copies.is_none()),
         trouble: trouble.iter().map(|trouble| trouble.fact.clone()).collect(),
         script: copies.as_ref().map(crate::render::copy::script).transpose()?,
     };
@@ -106,16 +115,18 @@ fn sizes(lister: &Lister<'_>, all: &[HeldBackup], block: &Backup) -> (Vec<Option
 }
 
 /// Returns the command that copies what can be restored from storages that nothing writes to any more.
-fn next(args: &BackupsArgs, (namespace, name): (&str, &str), all: &[HeldBackup], block: &Backup) -> Option<String> {
+fn next(args: &BackupsArgs, live: &LiveCluster, all: &[HeldBackup], block: &Backup) -> Option<String> {
     let is_left = |held: &&HeldBackup| held.is_restorable() && !block.uses(&held.backup.storage);
     let from: BTreeSet<&str> = all.iter().filter(is_left).map(|held| held.backup.storage.as_str()).collect();
     let is_s3 = |storage: &&Storage| storage.kind() == "s3";
     let to = block.schedules.iter().find_map(|schedule| block.storages.get(&schedule.storage).filter(is_s3));
     let mut command = Command::new("backups");
-    command.flag("--cluster", Some(&format!("{namespace}/{name}")));
+    let name = live.qualified_name().unwrap_or_else(|| format!("{}/{}", live.namespace, live.name));
+    command.flag("--cluster", Some(&name)).place(&args.repo, args.base.as_ref());
     for storage in &from {
         command.flag("--storage", Some(storage));
     }
     command.flag("--copy-to", Some(to.map_or("TARGET", |storage| &storage.name))).cluster(&args.live);
+    command.flag("--context", live.client.context().filter(|_| !args.live.is_named()));
     (!from.is_empty()).then(|| command.line())
 }

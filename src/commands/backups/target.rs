@@ -2,6 +2,7 @@
 //! cluster would get.
 
 use crate::cli::BackupsArgs;
+use crate::commands::live_cluster::LiveCluster;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
 use crate::model::backup::{Backup, Storage};
@@ -16,12 +17,7 @@ use crate::recovery::config_in;
 ///
 /// # Errors
 /// Refuses a name that nothing has, and volumes.
-pub(super) fn find(
-    args: &BackupsArgs,
-    (namespace, name): (&str, &str),
-    block: &Backup,
-    to: &str,
-) -> anyhow::Result<Storage> {
+pub(super) fn find(args: &BackupsArgs, live: &LiveCluster, block: &Backup, to: &str) -> anyhow::Result<Storage> {
     let no_s3 = || refused(format!("`{to}` is not on S3, and copies need S3")).hint("--copy-to NAME");
     if let Some(storage) = block.storages.get(to) {
         return if storage.kind() == "s3" { Ok(storage.clone()) } else { Err(no_s3().into()) };
@@ -34,7 +30,7 @@ pub(super) fn find(
     } else {
         Config::default()
     };
-    match target(&config, (namespace, name), to)? {
+    match target(&config, live, to)? {
         Some(Target::S3(target)) => {
             let slash = if target.prefix.is_empty() { "" } else { "/" };
             let path = format!("{}{slash}{}", target.bucket, target.prefix);
@@ -54,9 +50,15 @@ pub(super) fn find(
     }
 }
 
-/// Returns a target as `leeward.yaml` has it for a cluster. Which root deploys the cluster is not known here, so those of
-/// several have to mean the same.
-fn target(config: &Config, (namespace, name): (&str, &str), to: &str) -> Result<Option<Target>, Failure> {
+/// Returns a target as `leeward.yaml` has it for a cluster. If the cluster's root is unknown, all entries with its name
+/// have to agree.
+fn target(config: &Config, live: &LiveCluster, to: &str) -> Result<Option<Target>, Failure> {
+    if let Some(id) = &live.id {
+        let own = config.cluster(id).and_then(|entry| entry.targets.get(to));
+        return own.or(config.targets.get(to)).map(|entry| entry.target(to, WrittenAs::Fields)).transpose();
+    }
+
+    let LiveCluster { namespace, name, .. } = live;
     let is_own = |key: &str| {
         let rest = key.rsplit(':').next().unwrap_or_default();
         rest == name || rest == format!("{namespace}/{name}")

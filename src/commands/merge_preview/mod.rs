@@ -1,6 +1,7 @@
 //! What merging a change will do to the live cluster: Git before, Git after and the live objects → a report. Of the verb
 //! `preview`, and for the text of a pull request. Writes nothing.
 
+mod by_site;
 mod changed;
 mod given;
 mod here;
@@ -15,12 +16,18 @@ mod source;
 mod touched;
 
 use super::builder::builder;
+use super::causes;
 use crate::cli::{BuilderArgs, ChangeArgs, LiveArgs};
 use crate::failure::Failure;
+use crate::fleet::Fleet;
 use crate::git::{Base, Repository, Trunk};
+use crate::model::config::Config;
+use crate::model::finding::Finding;
 use crate::model::shell::typed_again;
 use crate::preview::Merged;
+use crate::recovery::{config_in, load_fleet};
 use crate::report::{BaseLine, PreviewReport, Summary};
+use by_site::{SitePreviewer, SitePreviews};
 use observe::LiveSide;
 use revisions::revisions;
 use sides::Sides;
@@ -49,9 +56,23 @@ pub(super) fn look(
     let revisions = revisions(repository, change)?;
     let builder = builder(asked);
     let surveyed = sides::survey(repository, &revisions, change)?;
+
+    // Contexts come from the base branch, so that a pull request cannot redirect its own preview. An invalid
+    // `leeward.yaml` must not block the pull request that repairs it.
+    let base_tree = repository.tree(&revisions.moved.as_ref().unwrap_or(&revisions.base).commit)?;
+    let reads_server = live.live.is_empty();
+    let (config, config_error) = match reads_server.then(|| config_in(&base_tree)).transpose() {
+        Ok(config) => (config.flatten().unwrap_or_default(), None),
+        Err(error) => {
+            (Config::default(), Some(format!("configured contexts are ignored: {}", causes(&error).join(": "))))
+        }
+    };
+    let uses_configured_contexts = config.has_contexts() && live.cluster.context.is_none();
+
     // The live side is opened, and asked for what is known to be needed, while the roots are built. Of the roots that change,
     // flags may leave some out.
-    let opening = LiveSide::open(live, asked.timeout, surveyed.wanted(change.cluster.is_empty()));
+    let opening = (!uses_configured_contexts)
+        .then(|| LiveSide::open(live, asked.timeout, surveyed.wanted(change.cluster.is_empty())));
     let sides = surveyed.build(&builder)?;
     let reverted = reverted::reverted(repository, &revisions, &sides)?;
     let Sides { mut changed, mut findings, failure } = sides;
@@ -59,9 +80,22 @@ pub(super) fn look(
     let Trunk { branch, is_default, addresses } = repository.trunk(&revisions.base)?;
     let merged = Merged { branch, is_default, addresses };
     findings.extend(select::named(&mut changed, &change.cluster)?);
-    let mut live = opening.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
-    let (roots, more) = live.observe(changed, merged)?;
-    findings.extend(more);
+    findings.extend(config_error.map(|fact| Finding::warn("site-ambiguous", fact)));
+
+    let needs_fleet = config.has_contexts() || (reads_server && changed.iter().any(|one| one.root.owner.is_none()));
+    let fleet = if needs_fleet { load_fleet(&base_tree, &builder, config)? } else { Fleet::default() };
+    let previewer = SitePreviewer::new(&fleet, merged);
+    let previews = match opening {
+        Some(opening) => {
+            let live = opening.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+            previewer.preview_one_site(live, changed)?
+        }
+        None => previewer.preview_configured_sites(live, asked.timeout, changed)?,
+    };
+    let SitePreviews { roots, sources, requests, .. } = previews;
+    let failure = previews.failure.or(failure);
+    findings.extend(previews.findings);
+
     for hint in findings.iter_mut().filter_map(|finding| finding.hint.as_mut()) {
         *hint = typed_again(hint, &change.repo, change.base.as_deref());
     }
@@ -69,8 +103,8 @@ pub(super) fn look(
     let report = PreviewReport {
         base: revision_line(&revisions.base),
         head: revision_line(&revisions.head),
-        live: live.source.describe(),
-        requests: live.source.requests(),
+        live: sources.join(", "),
+        requests,
         builder: builder.describe(),
         roots,
         findings,

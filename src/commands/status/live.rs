@@ -1,6 +1,7 @@
 //! Reads the clusters of incidents: the custom resource and its Backups. Each cluster says what could not be read. A cluster
 //! on a different API server is not an error, since one repository can have clusters of many.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -9,18 +10,19 @@ use jiff::Timestamp;
 use super::row::Row;
 use super::sites::Sites;
 use crate::cli::StatusArgs;
-use crate::cluster::{self, How, Listed, Listing, Wanted};
+use crate::commands::builder::builder;
 use crate::commands::reach::access;
 use crate::diagnose::clock::Live;
-use crate::failure::{Failure, outside};
+use crate::failure::Failure;
+use crate::fleet::Fleet;
+use crate::git::Tree;
 use crate::model::backup::Backup;
-use crate::model::cluster::Cluster;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Incident;
-use crate::model::live::{Reading, Reason, Trouble};
-use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::recovery::Bounds;
+use crate::recovery::{Bounds, config_in, load_fleet};
 use crate::report::{LiveBackup, LiveLine};
+use crate::sites::{Observation, Observations, Unobserved, observe};
 use crate::verify::{Proof, missing};
 
 /// How many Backups are shown.
@@ -28,100 +30,66 @@ const SHOWN: usize = 3;
 
 #[derive(Default)]
 pub(super) struct Looked {
-    /// What was asked.
+    /// The API servers that were asked.
     pub(super) described: Option<String>,
-    /// The clusters, by namespace and name.
-    states: BTreeMap<(String, String), Result<Option<ClusterState>, Trouble>>,
-    /// The Backups of each namespace.
-    backups: BTreeMap<String, Result<Vec<BackupObject>, Trouble>>,
+    fleet: Fleet,
+    clusters: BTreeMap<ClusterId, Observation>,
 }
 
 /// Reads the clusters of incidents, if flags name an API server.
 ///
 /// # Errors
 /// Refuses a kubeconfig that cannot be used.
-pub(super) fn look(rows: &[Row], sites: &Sites, args: &StatusArgs) -> anyhow::Result<Looked> {
+pub(super) fn look(tree: &Tree<'_>, rows: &[Row], sites: &Sites, args: &StatusArgs) -> anyhow::Result<Looked> {
     if !args.cluster.is_named() {
         return Ok(Looked::default());
     }
+
+    let fleet = load_fleet(tree, &builder(&args.builder), config_in(tree)?.unwrap_or_default())?;
     let incidents = rows.iter().filter_map(|row| row.incident.as_ref());
-    let names: BTreeSet<(String, String)> = incidents.filter_map(|incident| place(incident, sites)).collect();
-    let access = access(&args.cluster, Duration::from_secs(args.builder.timeout));
-    let cluster = cluster::Cluster::connect(&access)?;
-    let namespaces: BTreeSet<String> = names.iter().map(|(namespace, _)| namespace.clone()).collect();
-    let wanted: Vec<Wanted> = names.iter().map(wanted).collect();
-    let backups = |namespace: &String| Listing::within((PXC_GROUP, "v1", BACKUP_KIND), namespace);
-    let (readings, lists) = cluster.read_and_list(&wanted, &namespaces.iter().map(backups).collect::<Vec<_>>());
-    let states = wanted.iter().map(|wanted| state(readings.get(&wanted.id)));
-    let states: BTreeMap<_, _> = names.iter().cloned().zip(states).collect();
-    let read = |(namespace, listed): (String, Listed)| {
-        let here = states.iter().filter(|((place, _), _)| *place == namespace);
-        let version =
-            here.filter_map(|(_, state)| state.as_ref().ok()?.as_ref()).map(|state| state.cr_version.as_str()).next();
-        let backups = listed.map(|listed| BackupObject::read_all(&listed, version.unwrap_or_default()));
-        (namespace, backups)
-    };
-    let backups = namespaces.into_iter().zip(lists).map(read).collect();
-    Ok(Looked { described: Some(cluster.describe()), states, backups })
+    let ids: BTreeSet<ClusterId> = incidents.map(|incident| cluster_id(incident, sites)).collect();
+    let flags = access(&args.cluster, Duration::from_secs(args.builder.timeout));
+    let Observations { servers, clusters } = observe(&fleet, &ids, &flags)?;
+
+    Ok(Looked { described: Some(servers.join(", ")), fleet, clusters })
 }
 
-/// Returns what is read of a cluster.
-fn wanted((namespace, name): &(String, String)) -> Wanted {
-    let id = ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (namespace, name));
-    Wanted { id, how: How::Whole }
+/// Returns the identity of an incident's cluster as the base builds it, or else as the incident recorded it.
+fn cluster_id(incident: &Incident, sites: &Sites) -> ClusterId {
+    sites.cluster(incident).map_or_else(|| incident.cluster.id(), |cluster| cluster.id.clone())
 }
 
-/// Returns what was read of a custom resource.
-fn state(reading: Option<&Reading>) -> Result<Option<ClusterState>, Trouble> {
-    match reading {
-        Some(Reading::Found(value)) => Ok(Some(ClusterState::read(value))),
-        Some(Reading::Absent(_)) => Ok(None),
-        Some(Reading::Unread(trouble)) => Err(trouble.clone()),
-        None => Err(Trouble::new(Reason::NotAsked, "the cluster did not answer for it")),
-    }
-}
-
-/// Returns the namespace and the name of an incident's cluster, if the namespace is known.
-pub(super) fn place(incident: &Incident, sites: &Sites) -> Option<(String, String)> {
-    let own = Some(incident.cluster.namespace.clone()).filter(|namespace| !namespace.is_empty());
-    let built = || sites.cluster(incident).and_then(|cluster| cluster.id.namespace.clone());
-    Some((own.or_else(built)?, incident.cluster.name.clone()))
+/// Returns the reasons why parts of a cluster are unknown.
+fn unobserved(observation: &Observation) -> impl Iterator<Item = &Unobserved> {
+    observation.state.as_ref().err().into_iter().chain(observation.backups.as_ref().err())
 }
 
 impl Looked {
     /// Returns the failure of a run that could not read what it was asked to.
     pub(super) fn failure(&self) -> Option<Failure> {
-        let states = self.states.values().filter_map(|state| state.as_ref().err());
-        let backups = self.backups.values().filter_map(|backups| backups.as_ref().err());
-        let trouble = states.chain(backups).next()?;
-        let failure = outside(format!("failed to read the cluster: {}", trouble.fact));
-        Some(match &trouble.hint {
-            Some(hint) => failure.hint(hint),
-            None => failure,
-        })
+        let failure = &self.clusters.values().flat_map(unobserved).find(|reason| reason.is_fatal)?.failure;
+        Some(Failure { fact: format!("failed to read the cluster: {}", failure.fact), ..failure.clone() })
+    }
+
+    /// Returns the context that suggested commands need instead of `--context`: the configured one, or a placeholder if
+    /// the flag selects another site.
+    pub(super) fn context(&self, incident: &Incident, sites: &Sites) -> Option<&str> {
+        let id = cluster_id(incident, sites);
+        let is_other_site = unobserved(self.clusters.get(&id)?).any(|reason| reason.is_other_site);
+        self.fleet.config().context(&id).or(is_other_site.then_some("NAME"))
     }
 
     /// Returns what is shown of an incident's cluster.
     pub(super) fn line(&self, incident: &Incident, sites: &Sites, bounds: Option<&Bounds>) -> Option<LiveLine> {
-        self.described.as_ref()?;
-        let Some(place) = place(incident, sites) else {
-            let trouble = vec!["Git does not say which namespace the cluster is in".to_owned()];
-            return Some(LiveLine { trouble, ..LiveLine::default() });
-        };
-        let (mut trouble, own) = (Vec::new(), self.own(&place));
-        let state = match self.states.get(&place) {
-            Some(Ok(Some(state))) => Some(state),
-            Some(Err(why)) => {
-                trouble.push(why.fact.clone());
-                None
-            }
-            Some(Ok(None)) | None => {
-                trouble.push(format!("`{}/{}` is not on this cluster", place.0, place.1));
-                None
-            }
-        };
-        trouble.extend(self.backups.get(&place.0).and_then(|backups| Some(backups.as_ref().err()?.fact.clone())));
+        let observation = self.clusters.get(&cluster_id(incident, sites))?;
+        let state = observation.state.as_ref().ok();
+
+        let mut own: Vec<&BackupObject> = observation.backups.iter().flatten().collect();
+        own.sort_by_key(|backup| Reverse((backup.meta.created, &backup.meta.name)));
+
+        let mut trouble: Vec<String> = unobserved(observation).map(|reason| reason.failure.fact.clone()).collect();
         trouble.dedup();
+
         let word =
             |state: &ClusterState| if state.state.is_empty() { "unknown".to_owned() } else { state.state.clone() };
         let block = state.and_then(|state| state.backup().ok());
@@ -150,23 +118,15 @@ impl Looked {
     /// Returns a custom resource and the facts for its clock, if the cluster and its Backups could be read.
     pub(super) fn live<'a>(&'a self, cluster: &'a Cluster, row: &Row) -> Option<(&'a ClusterState, Live<'a>)> {
         let name = &cluster.id.name;
-        let namespace = cluster.id.namespace.clone()?;
-        let backups = self.backups.get(&namespace)?.as_ref().ok()?;
-        let state = self.states.get(&(namespace, name.clone()))?.as_ref().ok()?.as_ref()?;
+        let observation = self.clusters.get(&cluster.id)?;
+        let backups = observation.backups.as_ref().ok()?;
+        let state = observation.state.as_ref().ok()?;
         let incident = row.incident.as_ref()?;
         // What was opened runs no schedule: only what was merged does.
         let begun_at = row.since.or_else(|| incident.opened_at.parse::<Timestamp>().ok());
         let renamed = incident.schedules.iter().filter(|moved| moved.now != moved.was);
         let begun = renamed.filter_map(|moved| Some((moved.now.clone(), begun_at?))).collect();
         Some((state, Live { cluster: name, backups, begun, is_paused: state.is_paused }))
-    }
-
-    /// Returns the Backups of a cluster, the newest first.
-    fn own(&self, (namespace, name): &(String, String)) -> Vec<&BackupObject> {
-        let all = self.backups.get(namespace).and_then(|backups| backups.as_ref().ok());
-        let mut own: Vec<&BackupObject> = all.into_iter().flatten().filter(|backup| backup.cluster == *name).collect();
-        own.sort_by(|a, b| (b.meta.created, &b.meta.name).cmp(&(a.meta.created, &a.meta.name)));
-        own
     }
 }
 

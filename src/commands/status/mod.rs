@@ -75,7 +75,7 @@ fn read(args: &StatusArgs, now: Timestamp) -> anyhow::Result<(StatusReport, Opti
     rows.retain(|row| args.which.incident.is_some() || !is_over(row));
     let pulls = Pulls::asked(&repository, &base, &rows, args);
     pulls.abandon(&mut rows);
-    let looked = live::look(&rows, &sites, args)?;
+    let looked = live::look(&repository.tree(&base.commit)?, &rows, &sites, args)?;
     for missed in unbuilt.into_iter().take(1).chain(pulls.failure.clone()).chain(looked.failure()) {
         let is_worse = failure.as_ref().is_none_or(|known: &Failure| known.kind.exit_code() < missed.kind.exit_code());
         failure = if is_worse { Some(missed) } else { failure };
@@ -116,12 +116,14 @@ struct Status<'a> {
 impl Status<'_> {
     fn line(&self, row: &Row) -> anyhow::Result<IncidentLine> {
         let incident = row.incident.as_ref();
+        let context = incident.and_then(|incident| self.looked.context(incident, &self.sites));
+        let args = StatusArgs { cluster: self.args.cluster.for_context(context), ..self.args.clone() };
         let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
         let asked = incident.filter(|_| self.looked.described.is_some());
         let bounds = asked.map(|one| bounds(&self.repository, &self.base.commit, (&row.folder, one))).transpose()?;
         let mut live = incident.and_then(|incident| self.looked.line(incident, &self.sites, bounds.as_ref()));
         if let Some((incident, live)) = incident.zip(live.as_mut()).filter(|(_, live)| !live.old_backups.is_empty()) {
-            live.old_backups_shown_by = live::place(incident, &self.sites).map(|place| next::backups(place, self.args));
+            live.old_backups_shown_by = Some(next::backups(&self.sites.shown(incident), &args));
         }
         let confirmed = live.as_ref().and_then(|live| live.confirmed_backup.as_deref());
         // With one cluster the incident says it all.
@@ -147,7 +149,7 @@ impl Status<'_> {
             pull_request: self.pulls.of(&row.branch()),
             superseded_by: row.superseded_by.clone(),
             clock: incident.and_then(|incident| self.clock(row, incident)),
-            next: next::command(row, self.args, (several.as_deref(), confirmed, is_late)),
+            next: next::command(row, &args, (several.as_deref(), confirmed, is_late)),
             live,
         })
     }

@@ -76,8 +76,8 @@ fn preview(branch: &str, args: &StatusArgs) -> String {
 }
 
 /// Returns the command that says what the storages of a cluster still hold.
-pub(super) fn backups((namespace, name): (String, String), args: &StatusArgs) -> String {
-    Command::new("backups").flag("--cluster", Some(&format!("{namespace}/{name}"))).cluster(&args.cluster).line()
+pub(super) fn backups(cluster: &str, args: &StatusArgs) -> String {
+    live(Command::new("backups").flag("--cluster", Some(cluster)), args)
 }
 
 /// Returns the command that shows who wrote a file.

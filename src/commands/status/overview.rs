@@ -47,7 +47,10 @@ pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Time
         clusters.into_iter().partition(|cluster: &Cluster| !cluster.backup.storages.is_empty());
     let clusters = if backed_up.is_empty() { others } else { backed_up };
     let mut diagnose = Command::new("diagnose");
-    diagnose.flag("--cluster", clusters.first().map(|cluster| cluster.id.short()).as_ref());
+    if let Some((first, others)) = clusters.split_first() {
+        let is_unique = others.iter().all(|other| other.id.short() != first.id.short());
+        diagnose.flag("--cluster", Some(&if is_unique { first.id.short() } else { first.id.to_string() }));
+    }
     diagnose.place(&args.which.repo, args.which.base.as_ref());
     let of_cluster = (!clusters.is_empty()).then(|| diagnose.line());
     Ok(Answer::done(report::overview(&Overview {

@@ -6,6 +6,7 @@ use super::next::on;
 use super::proposal::Branch;
 use crate::cli::ProposalArgs;
 use crate::failure::{Failure, refused};
+use crate::model::config::Config;
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::{IncidentId, nearest, nearest_cluster};
 use crate::model::shell::quoted;
@@ -69,6 +70,23 @@ fn superseded(in_base: &[FoundIncident]) -> BTreeMap<String, String> {
         found.entry(incident.id.clone()).and_modify(|known| *known = known.take().and(later.clone())).or_insert(later);
     }
     found.into_iter().filter_map(|(id, later)| Some((id, later?))).collect()
+}
+
+/// Narrows the selection to the clusters that `leeward.yaml` does not assign to another context, if there are any.
+pub(super) fn in_context<'a>(
+    all: Vec<&'a FoundIncident>,
+    args: &ProposalArgs,
+    config: &Config,
+    context: Option<&str>,
+) -> Vec<&'a FoundIncident> {
+    let fits = |found: &&FoundIncident| {
+        let cluster = &found.incident.cluster;
+        config.conflicting_context(&cluster.id(), context).is_none()
+            && args.cluster.as_deref().is_none_or(|name| cluster.is_named(name))
+    };
+
+    let fitting: Vec<_> = all.iter().copied().filter(fits).collect();
+    if fitting.is_empty() { all } else { fitting }
 }
 
 /// Returns the one cluster that is followed, by its long name.

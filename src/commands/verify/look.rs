@@ -11,9 +11,11 @@ use super::live::{self, Reader, cluster_id};
 use super::memory::{Look, Memory};
 use super::proposal::Proposal;
 use super::site::Site;
+use crate::failure::Failure;
 use crate::model::live::{Live, Reading};
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
+use crate::sites::check_identity;
 use crate::verify::{self, Applier, Carries, Check, Intended, Known, Merged, MergedState, Outcome};
 
 const FLUX: &str = "reconcile.fluxcd.io/requestedAt";
@@ -35,6 +37,7 @@ impl Run<'_> {
         let applied_at = self.applied(&reader, &mut look)?;
         if look.verdict.goes_on() {
             self.intended(&reader, memory, &mut look)?;
+            self.refuse_other_cluster(&mut reader, look.verdict.goes_on())?;
         }
         if look.verdict.outcome() != Outcome::Passed && self.args.wait.reconcile && !memory.has_asked {
             let (has_asked, notes) = self.reconcile(&reader.live);
@@ -51,6 +54,20 @@ impl Run<'_> {
         look.broken = look.broken.take().or_else(|| reader.broken().cloned());
         look.has_answer = reader.has_answer();
         Ok(look)
+    }
+
+    /// Refuses a live object that is another site's cluster. Until the change is applied, an ambiguous one may still turn
+    /// out to be the right one.
+    fn refuse_other_cluster(&self, reader: &mut Reader<'_>, is_applied: bool) -> Result<(), Failure> {
+        let id = &self.site.cluster.id;
+        let Some(object) = reader.one(&self.cluster_id()).found() else { return Ok(()) };
+
+        match check_identity(&self.fleet, id, &self.cluster, &ClusterState::read(object)) {
+            Err(mismatch) if is_applied || mismatch.is_certain() => {
+                Err(mismatch.to_failure(id, &self.cluster.describe()))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns whether the change is in the base and takes effect there: what records it may be there alone.

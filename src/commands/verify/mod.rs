@@ -32,11 +32,14 @@ use crate::build::Builder;
 use crate::cli::{BuilderArgs, Format, ProposalArgs, VerifyArgs};
 use crate::cluster::Cluster;
 use crate::failure::{Failure, refused};
+use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::model::name::nearest;
 use crate::model::shell::{quoted, typed_again};
+use crate::recovery::{config_in, load_fleet};
 use crate::report::{ClusterLine, Report as _, VerdictReport};
 use crate::s3::Keys;
+use crate::sites::access_for_single;
 use crate::verify::Outcome;
 use memory::{Look, Memory};
 use proposal::Proposal;
@@ -93,6 +96,8 @@ struct Run<'a> {
     proposal: Proposal,
     /// The cluster as Git means it to be.
     site: Site,
+    /// All clusters of the base.
+    fleet: Fleet,
     /// The API server.
     cluster: Cluster,
     clock: Clock,
@@ -115,15 +120,31 @@ impl<'a> Run<'a> {
         let mut asked = args.proposal.clone();
         memory.notes.extend(fetched(args, &mut asked, repository, clock.look())?);
         let builder = builder(&BuilderArgs { builder: args.proposal.builder, timeout: LOOK.as_secs() });
-        let proposal = Proposal::find(repository, &asked)?;
+        let proposal = Proposal::find(repository, &asked, args.live.cluster.context.as_deref())?;
         // Whatever becomes of it in Git, it stays the one that is followed.
         asked.incident = Some(proposal.standing.incident.id.clone());
         asked.cluster = Some(proposal.standing.incident.cluster.shown());
         let site = site(args, repository, (&asked, &proposal), &builder)?;
         refuse_storage(args, &proposal)?;
-        let cluster = Cluster::connect(&access(&args.live.cluster, LOOK))?;
+        let fleet = fleet_of_base(repository, &proposal, &builder)?;
+        let flags = access(&args.live.cluster, LOOK);
+        let cluster = Cluster::connect(&access_for_single(&fleet, &site.cluster.id, &flags)?)?;
         let environment = keys_of_environment();
-        Ok(Self { args, asked, repository, keys, environment, pem, builder, proposal, site, cluster, clock, now })
+        Ok(Self {
+            args,
+            asked,
+            repository,
+            keys,
+            environment,
+            pem,
+            builder,
+            proposal,
+            site,
+            fleet,
+            cluster,
+            clock,
+            now,
+        })
     }
 
     /// Looks until the outcome is sure, or the time is over.
@@ -145,13 +166,14 @@ impl<'a> Run<'a> {
     fn read_git_again(&mut self, memory: &mut Memory) -> anyhow::Result<()> {
         let mut asked = self.asked.clone();
         drop(fetched(self.args, &mut asked, self.repository, self.clock.fetch())?);
-        let again = Proposal::find(self.repository, &asked)?;
+        let again = Proposal::find(self.repository, &asked, None)?;
         if again.bounds != self.proposal.bounds {
             // What was followed proves what Git had before.
             memory.followed = None;
         }
         if again.base.commit != self.proposal.base.commit {
             self.site = site(self.args, self.repository, (&asked, &again), &self.builder)?;
+            self.fleet = fleet_of_base(self.repository, &again, &self.builder)?;
             self.clock.hurry();
         }
         (self.asked, self.proposal) = (asked, again);
@@ -197,6 +219,11 @@ impl<'a> Run<'a> {
         let hint = if is_other { "leave out --backup" } else { hint };
         (!is_useless).then(|| typed_again(hint, &self.args.proposal.repo, self.args.proposal.base.as_deref()))
     }
+}
+
+fn fleet_of_base(repository: &Repository, proposal: &Proposal, builder: &Builder) -> anyhow::Result<Fleet> {
+    let tree = repository.tree(&proposal.base.commit)?;
+    load_fleet(&tree, builder, config_in(&tree)?.unwrap_or_default())
 }
 
 /// Builds the root of a proposal's cluster from its base.

@@ -64,9 +64,7 @@ fn resume(run: &Run<'_>, look: &Look) -> Option<String> {
     let mut command = on("propose", &args.proposal);
     let home = if is_proven || stage != Stage::Failback { &incident.id } else { &run.proposal.first };
     command.flag("--incident", Some(back.unwrap_or(home))).flag("--stage", Some(stage.word()));
-    command
-        .flag("--cluster", args.proposal.cluster.as_ref())
-        .flag("--operator-version", live.operator_version.as_ref());
+    command.flag("--cluster", cluster_flag(run).as_ref()).flag("--operator-version", live.operator_version.as_ref());
     match &args.wait.verdict_out {
         _ if !is_proven && stage >= Stage::Failback => command.cluster(&live.cluster),
         Some(file) => command.path("--verdict", Some(file)),
@@ -74,6 +72,12 @@ fn resume(run: &Run<'_>, look: &Look) -> Option<String> {
         None => command.flag("--confirmed-backup", Some(&backup.name)).cluster(&live.cluster),
     };
     Some(command.switch("--pr", is_on_forge(run.repository)).line())
+}
+
+/// Returns the `--cluster` for `propose`, which does not select clusters by their context.
+fn cluster_flag(run: &Run<'_>) -> Option<String> {
+    let id = &run.site.cluster.id;
+    if run.fleet.config().has_contexts() { Some(id.to_string()) } else { run.args.proposal.cluster.clone() }
 }
 
 /// Returns this command again with another backup: what it read, and what it wrote, it reads and writes again.

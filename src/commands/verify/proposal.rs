@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::choose::{chosen, one_cluster, stage, unknown, unproposed};
+use super::choose::{chosen, in_context, one_cluster, stage, unknown, unproposed};
 use crate::cli::ProposalArgs;
 use crate::commands::next::rendered;
 use crate::failure::{refused, usage};
@@ -13,7 +13,7 @@ use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
-use crate::recovery::{Bounds, bounds, branches_of, placed};
+use crate::recovery::{Bounds, bounds, branches_of, config_in, placed};
 use crate::survey::{self, kustomization};
 use crate::verify::{Carries, Merged, MergedState};
 
@@ -37,11 +37,11 @@ pub(super) struct Proposal {
 }
 
 impl Proposal {
-    /// Finds the proposal that flags name.
+    /// Finds the proposal that flags name. `context` selects among the clusters of the incident.
     ///
     /// # Errors
     /// Refuses what no branch and no base knows, and what could be several.
-    pub(super) fn find(repository: &Repository, args: &ProposalArgs) -> anyhow::Result<Self> {
+    pub(super) fn find(repository: &Repository, args: &ProposalArgs, context: Option<&str>) -> anyhow::Result<Self> {
         if args.stage == Some(Stage::Cleanup) {
             return Err(usage("stage cleanup changes nothing in the cluster that can be verified")
                 .hint("leeward status")
@@ -78,7 +78,7 @@ impl Proposal {
         }
         let all: Vec<&FoundIncident> =
             standing.iter().chain(proposed.iter().flat_map(|branch| &branch.incidents)).collect();
-        let cluster = one_cluster(&all, args)?;
+        let cluster = one_cluster(&in_context(all, args, &config_in(&tree)?.unwrap_or_default(), context), args)?;
         let of_cluster =
             |all: &[FoundIncident]| all.iter().find(|one| one.incident.cluster.shown() == cluster).cloned();
         let standing = of_cluster(&standing);

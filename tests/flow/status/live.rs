@@ -123,7 +123,7 @@ fn a_cluster_that_cannot_be_read_is_said_to_be_unread_beside_the_answer() {
     crate::flow::api::server(&world, [(crate::flow::api::path("pxc-a", "perconaxtradbclusterbackups", ""), none)]);
     let run = world.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
     done(&run);
-    assert!(run.stdout.contains("\n  live      not read: `pxc-a/cluster1` is not on this cluster\n"), "{run:?}");
+    assert!(run.stdout.contains("\n  live      not read: `pxc-a/cluster1` is not in context `prod-a`"), "{run:?}");
     let denied = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
     crate::flow::api::server(&world, [(crate::flow::api::path("pxc-a", "perconaxtradbclusterbackups", ""), denied)]);
     let run = world.leeward(&["status", "--kubeconfig", "../kubeconfig"]);

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::workload::{BACKUP, BACKUP_OLD, JOB};
 use super::{Meta, condition, text, time};
 use crate::model::place::endpoint_in;
-use crate::model::version::{Rules, Version};
+use crate::model::version::{Quirk, Rules, Version};
 
 /// The label that names the schedule, behind five letters of a checksum and a dash (docs/operator.md 2; crVersion 1.16 and newer).
 const ANCESTOR: &str = "percona.com/backup-ancestor";
@@ -32,6 +32,8 @@ pub struct BackupObject {
     pub storage: String,
     /// The schedule that made it, where one did: empty where its name is not known.
     pub schedule: Option<String>,
+    /// Whether its schedule is named only by the label of crVersion 1.15 and older.
+    pub has_legacy_labels: bool,
     /// What it was made to prove, where leeward made it and says so.
     pub made_for: Option<MadeFor>,
     /// How far it is.
@@ -100,6 +102,15 @@ impl fmt::Display for BackupState {
 }
 
 impl BackupObject {
+    /// Returns the position of the finalizer that makes the operator delete the data with the object. Without `rules`,
+    /// the finalizer of any operator version counts.
+    pub fn data_finalizer(&self, rules: Option<&Rules>) -> Option<usize> {
+        let honours_legacy = rules.is_none_or(|rules| rules.has(Quirk::HonoursLegacyFinalizer));
+        let deletes_data =
+            |name: &String| name == "percona.com/delete-backup" || (honours_legacy && name == "delete-s3-backup");
+        self.meta.finalizers.iter().position(deletes_data)
+    }
+
     /// Returns the endpoint that the operator wrote down, where it did.
     pub fn endpoint(&self) -> Option<String> {
         let url = self.s3["endpointUrl"].as_str().filter(|url| !url.is_empty())?;
@@ -108,12 +119,14 @@ impl BackupObject {
 
     pub fn read(object: &Value) -> Self {
         let (spec, status) = (&object["spec"], &object["status"]);
+        let labels = &object["metadata"]["labels"];
         Self {
             meta: Meta::read(object),
             cluster: text(&spec["pxcCluster"]),
             storage: text(&spec["storageName"]),
-            schedule: schedule(&object["metadata"]["labels"]),
-            made_for: made_for(&object["metadata"]["labels"]),
+            schedule: schedule(labels),
+            has_legacy_labels: labels[ANCESTOR].is_null() && !labels[ANCESTOR_OLD].is_null(),
+            made_for: made_for(labels),
             state: state(status["state"].as_str().unwrap_or_default()),
             error: text(&status["error"]),
             completed: time(&status["completed"]),

@@ -110,6 +110,7 @@ impl Case {
             proof: Proof::Word,
             left: Vec::new(),
             held: None,
+            backups_unknown: None,
             ending: Vec::new(),
             below: Vec::new(),
         };

@@ -12,8 +12,9 @@ use jiff::Timestamp;
 use super::bundle::Saver;
 use super::probe::Secrets;
 use crate::cli::{DiagnoseArgs, SubjectArgs};
-use crate::cluster::{Access, Cluster};
-use crate::commands::{reach, subject};
+use crate::cluster::Access;
+use crate::commands::live_cluster::{LiveCluster, Selector};
+use crate::commands::reach;
 use crate::diagnose::{Log, Observed, Snapshot};
 
 /// What the cluster gave.
@@ -39,12 +40,22 @@ pub(super) fn is_asked(args: &DiagnoseArgs) -> bool {
 /// Refuses a cluster that is not there; fails where no API server can be asked, or evidence cannot be saved.
 pub(super) fn gather(
     args: &DiagnoseArgs,
-    subject: &SubjectArgs,
+    subject: &mut SubjectArgs,
     now: Timestamp,
     saver: Option<&mut Saver>,
 ) -> anyhow::Result<Live> {
-    let cluster = Cluster::connect(&access(args))?;
-    let (namespace, name) = subject::find(&cluster, &subject.cluster)?;
+    let selector = Selector {
+        repo: &args.probe.repo,
+        base: args.probe.base.as_deref(),
+        names: &subject.cluster,
+        access: access(args),
+    };
+    let live = selector.connect()?;
+    if let Some(name) = live.qualified_name() {
+        subject.cluster = vec![name];
+    }
+
+    let LiveCluster { client: cluster, namespace, name, .. } = live;
     let start = Snapshot { at: now, server: cluster.describe(), namespace, name, ..Snapshot::default() };
     let mut snapshot = ask::objects(&cluster, start)?;
     snapshot.mask();

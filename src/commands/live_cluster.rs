@@ -1,0 +1,124 @@
+//! Connects `diagnose` and `backups` to the one cluster that `--cluster` selects. Both also work outside a repository.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use super::builder::builder;
+use super::subject;
+use crate::build::Choice;
+use crate::cli::BuilderArgs;
+use crate::cluster::{Access, Cluster as KubeClient};
+use crate::failure::{Failure, refused};
+use crate::fleet::Fleet;
+use crate::git::Repository;
+use crate::model::cluster::ClusterId;
+use crate::model::name::nearest_cluster;
+use crate::model::shell::quoted;
+use crate::recovery::{config_in, load_fleet};
+use crate::sites;
+
+/// The flags that select a cluster.
+pub(super) struct Selector<'a> {
+    pub(super) repo: &'a Path,
+    pub(super) base: Option<&'a str>,
+    /// The values of `--cluster`.
+    pub(super) names: &'a [String],
+    pub(super) access: Access,
+}
+
+/// A cluster on an API server.
+pub(super) struct LiveCluster {
+    pub(super) client: KubeClient,
+    pub(super) namespace: String,
+    pub(super) name: String,
+    /// The clusters of the repository; empty outside of one.
+    pub(super) fleet: Fleet,
+    /// The matching cluster of the repository, if there is exactly one.
+    pub(super) id: Option<ClusterId>,
+}
+
+impl LiveCluster {
+    /// Returns `ROOT:NAMESPACE/NAME` if later commands need the root to select this cluster.
+    pub(super) fn qualified_name(&self) -> Option<String> {
+        self.id.as_ref().filter(|id| self.fleet.has_name_clash(id)).map(ToString::to_string)
+    }
+}
+
+impl Selector<'_> {
+    /// Connects to the cluster's API server.
+    ///
+    /// # Errors
+    /// Refuses an ambiguous selection, and an API server that is known to run a different cluster.
+    pub(super) fn connect(&self) -> anyhow::Result<LiveCluster> {
+        let names_root = self.names.iter().any(|name| name.contains(':'));
+        let fleet = match self.load_fleet() {
+            Ok(fleet) => fleet,
+            Err(error) if names_root && Repository::is_around(self.repo) => return Err(error),
+            // Without a root, the flags select a live object and make no claim about Git.
+            Err(_) => Fleet::default(),
+        };
+
+        let is_selected = |id: &&ClusterId| self.names.iter().all(|name| id.is_named(name));
+        let mut candidates: Vec<&ClusterId> = fleet.clusters().filter(is_selected).collect();
+        if names_root && candidates.is_empty() && fleet.config().has_contexts() {
+            return Err(self.unknown_cluster(&fleet).into());
+        }
+
+        let client = KubeClient::connect(&self.choose_access(&fleet, &candidates)?)?;
+        let (namespace, name) = subject::find(&client, self.names)?;
+
+        candidates.retain(|id| id.name == name && id.may_be_in(&namespace));
+        candidates.retain(|id| fleet.check_context(id, client.context()).is_ok());
+        if candidates.iter().any(|id| fleet.has_name_clash(id))
+            && let Some(live) = sites::find_live(&client, &namespace, &name)
+        {
+            let check = |id: &ClusterId| sites::check_identity(&fleet, id, &client, &live);
+            if !names_root {
+                candidates.retain(|id| check(id).is_ok());
+            } else if let Err(mismatch) = check(candidates[0])
+                && mismatch.is_certain()
+            {
+                return Err(mismatch.to_failure(candidates[0], &client.describe()).into());
+            }
+        }
+
+        let id = (candidates.len() == 1).then(|| candidates[0].clone());
+        Ok(LiveCluster { client, namespace, name, fleet, id })
+    }
+
+    fn load_fleet(&self) -> anyhow::Result<Fleet> {
+        let repository = Repository::open(self.repo)?;
+        let tree = repository.tree(&repository.base(self.base)?.commit)?;
+        let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: self.access.deadline.as_secs().max(1) });
+
+        load_fleet(&tree, &builder, config_in(&tree)?.unwrap_or_default())
+    }
+
+    /// Returns the refusal of a mistyped or unbuildable root, which must not fall back to the current context.
+    fn unknown_cluster(&self, fleet: &Fleet) -> Failure {
+        let name = &self.names[0];
+        let known: Vec<String> = fleet.clusters().map(ToString::to_string).collect();
+        let known: Vec<&str> = known.iter().map(String::as_str).collect();
+        let nearest = nearest_cluster(name, &known).unwrap_or("NAMESPACE/NAME");
+
+        refused(format!("the base builds no cluster `{}`", name.escape_debug()))
+            .hint(format!("--cluster {}", quoted(nearest)))
+    }
+
+    fn choose_access(&self, fleet: &Fleet, candidates: &[&ClusterId]) -> Result<Access, Failure> {
+        let Some(first) = candidates.first() else { return Ok(self.access.clone()) };
+
+        if let Some(context) = &self.access.context {
+            let fits = |id: &&ClusterId| fleet.check_context(id, Some(context)).is_ok();
+            if self.names.is_empty() || candidates.iter().any(fits) {
+                return Ok(self.access.clone());
+            }
+        } else if candidates.iter().map(|id| fleet.config().context(id)).collect::<BTreeSet<_>>().len() > 1 {
+            let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
+            let fact = format!("clusters in several contexts match: `{}`", names.join("`, `"));
+            return Err(refused(fact).hint(format!("--cluster {}", quoted(&names[0]))));
+        }
+
+        sites::access_for_single(fleet, first, &self.access)
+    }
+}

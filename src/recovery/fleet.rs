@@ -1,0 +1,56 @@
+//! Loads the [`Fleet`] of a revision.
+
+use std::collections::BTreeSet;
+
+use super::base::{BaseState, ReadRoot};
+use crate::build::Builder;
+use crate::fleet::Fleet;
+use crate::git::Tree;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::config::Config;
+use crate::survey;
+
+/// Builds every root that has a cluster. A root that does not build makes the fleet incomplete.
+///
+/// # Errors
+/// Fails if Git cannot be read.
+pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow::Result<Fleet> {
+    let roots = survey::survey(tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
+    let paths: BTreeSet<_> = roots.iter().map(|root| root.path.clone()).collect();
+    // These builds are not part of the command's result, so its report does not list them.
+    let builder = builder.twin();
+
+    let mut fleet = Fleet::new(config);
+    for mut root in roots {
+        // A cluster counts whichever load restrictor its controller uses, and counts for its innermost root only.
+        root.restrictor = Restrictor::None;
+        root.manifests.retain(|path| !paths.contains(path));
+
+        match ReadRoot::of(tree, &builder, root) {
+            Ok(read) => fleet.add_root(&read.root, &read.clusters),
+            Err(_) => fleet.mark_incomplete(),
+        }
+    }
+
+    Ok(fleet)
+}
+
+impl BaseState<'_> {
+    /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
+    pub(super) fn fleet(&self) -> anyhow::Result<Fleet> {
+        let mut fleet = if self.is_whole {
+            Fleet::new(self.config.clone())
+        } else {
+            load_fleet(&self.repository.tree(&self.base.commit)?, self.builder, self.config.clone())?
+        };
+
+        for (path, built) in &self.roots {
+            fleet.add_root(&built.root, self.clusters_of(path));
+        }
+        if !self.broken.is_empty() {
+            fleet.mark_incomplete();
+        }
+
+        Ok(fleet)
+    }
+}

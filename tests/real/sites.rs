@@ -1,0 +1,151 @@
+//! A whole incident on two API servers that each run Flux and a cluster `shop/db`. No operator runs: the test writes the
+//! status of each Backup.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::bed::Bed;
+use crate::flux::Flux;
+use crate::gitea::Repository;
+use crate::kubernetes::Kubernetes;
+use crate::operator;
+use crate::room::Room;
+use crate::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
+
+struct Site {
+    // Dropped first, because it is a client of the API server.
+    flux: Flux,
+    kubernetes: Arc<Kubernetes>,
+}
+
+impl Site {
+    fn start(repository: &Repository<'_>, root: &str) -> Option<Self> {
+        let room = Arc::new(Room::open());
+        let kubernetes = Arc::new(Kubernetes::start(&room).unwrap());
+        if !operator::defined(&kubernetes, "an_incident_keeps_two_sites_with_the_same_names_apart") {
+            return None;
+        }
+        kubernetes.namespace("shop").unwrap();
+
+        let flux = Flux::start(&room, &kubernetes).unwrap();
+        flux.follow(repository, &[root], &json!({})).unwrap();
+        Some(Self { flux, kubernetes })
+    }
+
+    fn cluster(&self) -> Value {
+        self.kubernetes.get(&["pxc", "db", "-n", "shop"]).unwrap()
+    }
+
+    fn backup_spec(&self) -> Value {
+        self.cluster()["spec"]["backup"].take()
+    }
+
+    fn back_up_to(&self, storage: &str) {
+        // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
+        std::thread::sleep(Duration::from_secs(1));
+
+        let backup = succeeded_backup(&self.cluster(), storage);
+        self.kubernetes.apply(&backup.to_string()).unwrap();
+
+        let status = json!({"status": backup["status"]}).to_string();
+        let patch =
+            ["patch", "pxc-backup", storage, "-n", "shop", "--subresource=status", "--type=merge", "-p", &status];
+        self.kubernetes.kubectl(&patch).unwrap();
+    }
+
+    fn delete_backup(&self, name: &str) {
+        self.kubernetes.kubectl(&["delete", "pxc-backup", name, "-n", "shop"]).unwrap();
+    }
+}
+
+struct Incident<'a> {
+    bed: &'a Bed,
+    repository: &'a Repository<'a>,
+    sites: [&'a Site; 2],
+    kubeconfig: PathBuf,
+}
+
+impl Incident<'_> {
+    #[track_caller]
+    fn run(&self, code: i32, line: &str) -> Value {
+        let mut leeward = self.bed.leeward(self.repository.folder());
+        leeward.args(line.split_whitespace()).args(["--format", "json"]).env("KUBECONFIG", &self.kubeconfig);
+        let output = leeward.output().unwrap();
+
+        assert_eq!(output.status.code(), Some(code), "{line}: {output:?}");
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    #[track_caller]
+    fn merge(&self, stage: &str, flags: &str) {
+        self.run(0, &format!("propose --incident outage --stage {stage} {flags}"));
+        self.repository.git(&["merge", "-q", "--ff-only", &format!("leeward/outage/{stage}")]).unwrap();
+        self.repository.git(&["push", "-q", "origin", "main"]).unwrap();
+        self.wait_for_flux();
+    }
+
+    fn wait_for_flux(&self) {
+        let revision = self.repository.git(&["rev-parse", "main"]).unwrap();
+        for site in self.sites {
+            let applied = site.flux.settle(self.repository, &revision).unwrap();
+            assert_eq!(applied.into_values().collect::<Vec<_>>(), [Ok(())]);
+        }
+    }
+}
+
+pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(bed: &Bed) {
+    let repository = bed.gitea().repository("sites").unwrap();
+    repository.git(&["config", "user.name", "bot"]).unwrap();
+    repository.git(&["config", "user.email", "bot@example.test"]).unwrap();
+    let start = repository.push(&files(CONTEXTS), "Add two sites").unwrap();
+    let [Some(eu), Some(us)] = SITES.map(|root| Site::start(&repository, root)) else { return };
+
+    let sites = [&eu, &us];
+    let kubeconfig = bed.folder("sites").join("kubeconfig");
+    let kubeconfigs = sites.map(|site| std::fs::read_to_string(site.kubernetes.kubeconfig()).unwrap());
+    std::fs::write(&kubeconfig, merge_kubeconfigs(kubeconfigs)).unwrap();
+
+    let incident = Incident { bed, repository: &repository, sites, kubeconfig };
+    incident.wait_for_flux();
+    let original = sites.map(Site::backup_spec);
+
+    incident.merge("protect", "--storage old");
+    for storage in ["new", "new-binlogs"] {
+        assert_ne!(eu.backup_spec()["storages"][storage], us.backup_spec()["storages"][storage]);
+    }
+    incident.run(3, "verify --cluster us:shop/db --context eu --test-backup");
+    let verdict = incident.run(1, "verify --cluster us:shop/db --timeout 0");
+    assert_eq!([&verdict["checks"][2]["name"], &verdict["checks"][2]["outcome"]], ["intended", "passed"], "{verdict}");
+
+    // Each site needs its own backup before each stage.
+    for (stage, storage) in [("resume", "new"), ("failback", "old")] {
+        eu.back_up_to(storage);
+        incident.run(0, &format!("plan --stage {stage} --context eu --cluster eu:shop/db"));
+        incident.run(3, &format!("plan --stage {stage} --context eu --cluster us:shop/db"));
+
+        us.back_up_to(storage);
+        incident.merge(stage, "");
+        for spec in sites.map(Site::backup_spec) {
+            assert_eq!(spec["schedule"][0]["storageName"], storage);
+            assert_eq!(spec["pitr"]["storageName"], format!("{storage}-binlogs"));
+            assert_eq!(spec["pitr"]["enabled"], true);
+        }
+    }
+
+    // The Backup of `us` still needs the new storage, with or without configured contexts.
+    eu.delete_backup("new");
+    let without_contexts = bed.folder("sites").join("leeward.yaml");
+    std::fs::write(&without_contexts, &files("")["leeward.yaml"]).unwrap();
+    for config in ["leeward.yaml", without_contexts.to_str().unwrap()] {
+        incident.run(0, &format!("plan --stage cleanup --context eu --config {config} --cluster eu:shop/db"));
+        incident.run(3, &format!("propose --stage cleanup --context eu --config {config}"));
+    }
+
+    us.delete_backup("new");
+    incident.merge("cleanup", "");
+    assert_eq!(sites.map(Site::backup_spec), original);
+    assert_eq!(repository.git(&["diff", &start]).unwrap(), "");
+}
