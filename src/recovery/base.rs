@@ -9,7 +9,7 @@ use super::at_once::at_once;
 use super::branches::{self, Branches};
 use super::config::config;
 use super::left_out::Broken;
-use super::plain_folder::{Conversion, build_manifests, convert_root, is_refusal};
+use super::plain_folder::{Conversion, build_manifests, check_nested_incidents, convert_root, is_refusal};
 use super::readers::Readers;
 use super::request::RecoveryRequest;
 use crate::build::{Builder, Built, BuiltObject, Extent};
@@ -283,7 +283,7 @@ impl ReadRoot {
             return Self::from_build(root, built);
         }
 
-        match convert_root(files, &root, builder) {
+        match check_nested_incidents(files, &root).and_then(|()| convert_root(files, &root, builder)) {
             Ok(Conversion { changes, built }) => {
                 root.kustomization = changes.keys().next().cloned();
                 Ok(Self { created: changes, ..Self::from_build(root, built)? })

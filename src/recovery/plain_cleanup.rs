@@ -31,7 +31,7 @@ pub(super) fn remove_created_kustomizations(
     }
 
     let files = patched(state.files, &proven.changes);
-    let paths = list_paths(&files)?;
+    let paths = list_paths(&files, &RepoPath::default())?;
     let cleaned = SurveyedTree::read(&files, &paths, &tree.remote_addresses()?)?;
 
     let mut findings = Vec::new();

@@ -10,7 +10,7 @@ use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::render::overlay::created_kustomization;
 use crate::survey::kustomization::{NAMES, in_folder};
-use crate::survey::{Root, SurveyedTree, resolve};
+use crate::survey::{Root, SurveyedTree, incidents, resolve};
 
 /// Builds some manifests of a plain root, for reading. The result is no basis for a proposal.
 ///
@@ -38,7 +38,7 @@ pub(super) fn build_branch_roots<'a>(
     builder: &Builder,
 ) -> anyhow::Result<Vec<Built>> {
     let is_plain = |root: &Root| matches!(in_folder(files, &root.path), Ok(None));
-    let paths = roots.clone().any(is_plain).then(|| list_paths(files)).transpose()?;
+    let paths = roots.clone().any(is_plain).then(|| list_paths(files, &RepoPath::default())).transpose()?;
     let surveyed = paths.as_ref().map(|paths| SurveyedTree::read(files, paths, remotes)).transpose()?;
 
     let build_root = |root: &Root| match &surveyed {
@@ -51,10 +51,10 @@ pub(super) fn build_branch_roots<'a>(
     roots.map(build_root).collect()
 }
 
-/// Returns every file, link and submodule of a tree, sorted by path.
-pub(super) fn list_paths(files: &dyn Files) -> anyhow::Result<Vec<(String, Entry)>> {
+/// Returns every file, link and submodule below a folder, sorted by path.
+pub(super) fn list_paths(files: &dyn Files, top: &RepoPath) -> anyhow::Result<Vec<(String, Entry)>> {
     let mut paths = Vec::new();
-    let mut folders = vec![String::new()];
+    let mut folders = vec![top.as_str().to_owned()];
 
     while let Some(folder) = folders.pop() {
         for (name, entry) in files.list(&folder)? {
@@ -99,6 +99,28 @@ pub(super) fn convert_root(files: &dyn Files, root: &Root, builder: &Builder) ->
         Some(difference) => Err(difference.to_refusal(&root.path).into()),
         None => Ok(Conversion { changes, built }),
     }
+}
+
+/// Refuses a plain root with an open incident in a subfolder. Once a kustomization includes that subfolder, it is no longer
+/// a root, and the incident could not reach its next stage.
+pub(super) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
+    let is_folder = |path: &RepoPath| files.entry(path.as_str()).map(|entry| entry == Some(Entry::Folder));
+
+    for subfolder in &root.manifests {
+        let overlays = subfolder.join("recovery")?;
+        if is_folder(subfolder)?
+            && is_folder(&overlays)?
+            && !incidents(files, &list_paths(files, &overlays)?)?.is_empty()
+        {
+            let folder = &root.path;
+            let fact = format!("a kustomization in `{folder}` would block the incident that is open in `{subfolder}`");
+            let hint = format!(
+                "move the cluster's manifest into a new subfolder of `{folder}` with a kustomization.yaml that lists it"
+            );
+            return Err(refused(fact).hint(hint).into());
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a link that Argo CD follows in a plain folder and that its kustomize would reject.

@@ -256,16 +256,37 @@ fn status_warns_about_an_incomplete_kustomization_of_an_earlier_release() {
 }
 
 #[test]
-fn status_warns_about_a_manifest_added_before_the_merge() {
+fn status_warns_about_manifests_added_or_removed_before_the_merge() {
     let world = create_sites(FLUX);
     run_json(&world, PROTECT);
     commit_file(&world, "eu/extra.yaml", &config_map("extra"));
 
-    let status = run_json(&world, "status");
-    let hint = find_finding(&status, "kustomization-incomplete").unwrap()["hint"].as_str().unwrap();
-    propose_and_merge(&world, hint.strip_prefix("leeward ").unwrap());
+    assert_finding(&run_json(&world, "status"), "kustomization-incomplete", "does not list `extra.yaml`");
+    run_json(&world, PROTECT);
 
-    assert_eq!(read_resources(&world), json!(["db.yaml", "extra.yaml", "operator.yml"]));
+    world.git(&["rm", "-q", "eu/operator.yml"]);
+    world.commit("Remove a manifest");
+    assert_finding(&run_json(&world, "status"), "kustomization-incomplete", "lists `eu/operator.yml`");
+    propose_and_merge(&world, PROTECT);
+
+    assert_eq!(read_resources(&world), json!(["db.yaml", "extra.yaml"]));
+}
+
+#[test]
+fn refuses_to_include_a_subfolder_with_an_open_incident() {
+    let world = create_sites(FLUX);
+    world.write("eu/crm/kustomization.yaml", "resources: [db.yaml]\n");
+    commit_file(&world, "eu/crm/db.yaml", &CLUSTER.replace("SITE", "crm").replace("shop", "crm"));
+    propose_and_merge(&world, "propose --incident first --storage old --to new");
+
+    let refusal = run(&world, &format!("{PROTECT} --cluster eu:shop/db"));
+    assert!(refusal.code == 3 && refusal.stderr.contains("the incident that is open in `eu/crm`"), "{refusal:?}");
+
+    world.write("eu/shop/kustomization.yaml", "resources: [db.yaml]\n");
+    world.git(&["mv", "eu/db.yaml", "eu/shop"]);
+    world.commit("Follow the hint");
+    propose_and_merge(&world, "propose --incident second --storage old --to new --cluster eu/shop:shop/db");
+    propose_and_merge(&world, "propose --incident first --stage cleanup");
 }
 
 #[test]

@@ -83,6 +83,21 @@ impl CreatedKustomization {
         Ok(Some(Finding::warn("kustomization-incomplete", fact).hint(hint)))
     }
 
+    /// Warns if this kustomization of a proposal lists a manifest that `base` no longer has.
+    ///
+    /// # Errors
+    /// Fails if the tree cannot be read.
+    pub fn check_entries_exist(&self, base: &dyn Files) -> anyhow::Result<Option<Finding>> {
+        let overlays = self.file.parent().join("recovery")?;
+        for path in self.includes.iter().filter(|path| !path.is_in(&overlays)) {
+            if base.entry(path.as_str())?.is_none() {
+                let fact = format!("`{}` lists `{path}`, which no longer exists, so it would not build", self.file);
+                return Ok(Some(Finding::warn("kustomization-incomplete", fact)));
+            }
+        }
+        Ok(None)
+    }
+
     fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
         // Patches and indirectly included files are in use too. A folder that does not build has only its direct entries.
         let build_inputs = match closure(files, &root.path) {

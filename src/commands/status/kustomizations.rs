@@ -3,8 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::row::Row;
-use crate::cli::StatusArgs;
-use crate::commands::next::Command;
 use crate::git::{Base, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::finding::Finding;
@@ -15,12 +13,7 @@ use crate::survey::{CreatedKustomization, SurveyedTree};
 ///
 /// # Errors
 /// Fails if Git cannot be read.
-pub(super) fn find_incomplete(
-    repository: &Repository,
-    base: &Base,
-    rows: &[Row],
-    args: &StatusArgs,
-) -> anyhow::Result<Vec<Finding>> {
+pub(super) fn find_incomplete(repository: &Repository, base: &Base, rows: &[Row]) -> anyhow::Result<Vec<Finding>> {
     let tree = repository.tree(&base.commit)?;
     let paths = tree.walk()?;
     let merged = CreatedKustomization::find_all(&tree, &paths)?;
@@ -33,7 +26,7 @@ pub(super) fn find_incomplete(
             && let Ok(None) = tree.entry(folder.join("kustomization.yaml")?.as_str())
             && let Some(created) = CreatedKustomization::read(&repository.tree(&proposal.tip)?, &folder)?
         {
-            proposed.insert((&proposal.branch, folder), (&row.id, created));
+            proposed.insert((&proposal.branch, folder), created);
         }
     }
     if merged.is_empty() && proposed.is_empty() {
@@ -46,15 +39,12 @@ pub(super) fn find_incomplete(
         findings.extend(created.check_complete(&surveyed)?);
     }
 
-    for ((branch, _), (incident, created)) in proposed {
-        let Some(finding) = created.check_complete(&surveyed)? else { continue };
-
-        let mut propose = Command::new("propose");
-        propose.flag("--incident", Some(incident));
-        propose.place(&args.which.repo, args.which.base.as_ref());
-
-        let fact = format!("update `{branch}` before you merge it: {}", finding.fact);
-        findings.push(Finding { fact, ..finding }.hint(format!("{} --create-kustomization", propose.line())));
+    for ((branch, _), created) in proposed {
+        for finding in created.check_complete(&surveyed)?.into_iter().chain(created.check_entries_exist(&tree)?) {
+            let fact = format!("update `{branch}` before you merge it: {}", finding.fact);
+            // A target that was given by flags is not stored, so the command cannot be printed.
+            findings.push(Finding { fact, ..finding }.hint("repeat the `propose` command that wrote the branch"));
+        }
     }
     Ok(findings)
 }

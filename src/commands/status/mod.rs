@@ -54,7 +54,7 @@ fn read(args: &StatusArgs, now: Timestamp) -> anyhow::Result<(StatusReport, Opti
     let mut failure = gathered.failure(&args.which.repo);
     let Gathered { mut rows, mut findings, several, left_out, standing, .. } = gathered;
     findings.extend(keys::ending(&repository, &base, args, now)?);
-    findings.extend(kustomizations::find_incomplete(&repository, &base, &rows, args)?);
+    findings.extend(kustomizations::find_incomplete(&repository, &base, &rows)?);
     let roots = rows.iter().filter_map(|row| row.incident.as_ref()).map(|incident| incident.cluster.root.clone());
     let sites = Sites::build(&repository, &base, roots.collect(), args);
     let unbuilt = sites.unbuilt(&base, args);
