@@ -1,15 +1,25 @@
-//! How new keys come into a Secret: the way the team keeps it, and the commands that a person types. They read the file with the
-//! keys, so that no key is an argument. Nothing here holds a value.
+//! The commands that store a new key in a Secret. They read the key file, so that no key is an argument. If the destination
+//! is not certain, a delivery has a note and no command.
+
+mod external;
+mod sealed;
+mod sops;
+mod store;
 
 use serde::Serialize;
-use serde_json::Value;
 
 use crate::model::path::RepoPath;
-use crate::model::shell::quoted;
-use crate::survey::SecretSource;
+use crate::model::shell::{operand, quoted};
+use crate::survey::{Sealing, SecretForm, SecretLookup, SecretSource};
 
-/// The keys that the operator reads (docs/operator.md 8).
-const KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
+/// The fields of a Secret that the operator reads (docs/operator.md 8).
+pub const FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
+const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
+const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
+
+const PLAIN_TEXT: &str =
+    "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
+const UNKNOWN_CONTEXT: &str = "the cluster's context is not known: set its `context` in leeward.yaml";
 
 /// How a team keeps a Secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -27,9 +37,13 @@ pub enum KeptBy {
     PlainText,
     /// By an operator that is not known here.
     Other,
+    /// By a `secretGenerator` whose input leeward cannot edit.
+    Generator,
+    /// Git does not show which file defines it.
+    Unknown,
 }
 
-words!(KeptBy: Cluster "the cluster alone", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets", PlainText "plain text in Git", Other "another operator");
+words!(KeptBy: Cluster "the cluster alone", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets", PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown");
 
 /// How a Secret gets new keys.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -38,6 +52,10 @@ pub struct Delivery {
     pub namespace: Option<String>,
     /// Its name.
     pub secret: String,
+    /// The root of the cluster that reads it.
+    pub root: RepoPath,
+    /// The kubeconfig context of that cluster, if known.
+    pub context: Option<String>,
     pub kept_by: KeptBy,
     /// The file in Git that it comes from, or will.
     pub file: Option<String>,
@@ -51,185 +69,207 @@ impl Delivery {
     /// Returns which Secret it is, who keeps it, and where.
     pub fn shown(&self) -> String {
         let namespace = self.namespace.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
+        let site = match &self.context {
+            Some(context) => format!(" in context {context}"),
+            None if self.commands.is_empty() => format!(" of {}", self.root),
+            None => String::new(),
+        };
         let file = self.file.as_ref().map(|file| format!(", {file}")).unwrap_or_default();
         let note = self.note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
-        format!("{namespace}{} ({}{file}){note}", self.secret, self.kept_by.word())
+
+        format!("{namespace}{}{site} ({}{file}){note}", self.secret, self.kept_by.word())
+    }
+
+    /// Replaces the commands with the reason why they are not safe.
+    pub fn withhold(&mut self, reason: String) {
+        self.commands.clear();
+        self.note = Some(reason);
     }
 }
 
-/// What a delivery is asked for.
+/// The kubeconfig context that reaches a cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KubeContext<'a> {
+    Named(&'a str),
+    /// No context is named, and nothing points to a second site.
+    Current,
+    /// The cluster may run on any of several sites.
+    Unknown,
+}
+
+/// A Secret that needs the new key.
 pub struct Request<'a> {
+    pub root: &'a RepoPath,
     pub namespace: Option<&'a str>,
     pub secret: &'a str,
-    /// The file with the keys, as `NAME=VALUE` lines.
+    /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs escaping.
     pub keys: &'a str,
-    /// The context of the cluster in the kubeconfig, if known.
-    pub context: Option<&'a str>,
-    /// The certificate of Sealed Secrets that Git holds.
-    pub certificate: Option<&'a RepoPath>,
-    /// Where another Secret of the cluster comes from: a new one is kept in the same way.
+    pub has_token: bool,
+    pub context: KubeContext<'a>,
+    pub kubeconfig: Option<&'a str>,
+    pub sealing: &'a Sealing,
+    /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
     pub like: Option<&'a SecretSource>,
+    /// Returns whether the repository has a file.
+    pub exists: &'a dyn Fn(&RepoPath) -> bool,
+}
+
+/// Commands, with a remark about them.
+struct Steps {
+    commands: Vec<String>,
+    note: Option<String>,
+}
+
+impl Steps {
+    fn single(command: String) -> Self {
+        Self { commands: vec![command], note: None }
+    }
+
+    fn with_note(self, note: &str) -> Self {
+        let note = self.note.map_or_else(|| note.to_owned(), |first| format!("{first}; {note}"));
+        Self { commands: self.commands, note: Some(note) }
+    }
 }
 
 impl Request<'_> {
-    /// Returns how the Secret gets its keys. `source` is what Git says of it.
-    pub fn delivery(&self, source: Option<&SecretSource>) -> Delivery {
-        let Some(source) = source else { return self.created() };
-        let file = quoted(source.file.as_str());
-        let object = &source.object;
-        match object.id.kind.as_str() {
-            "SealedSecret" => {
-                let is = |scope: &&&str| {
-                    object.value["metadata"]["annotations"][format!("sealedsecrets.bitnami.com/{scope}")] == "true"
+    /// Returns how the Secret gets the key.
+    pub fn delivery(&self, lookup: &SecretLookup) -> Delivery {
+        match lookup {
+            SecretLookup::Found(source) => self.update_source(source),
+            SecretLookup::Absent => {
+                self.create_file().unwrap_or_else(|| self.describe(KeptBy::Cluster, None, self.apply()))
+            }
+            SecretLookup::Ambiguous(paths) => {
+                let paths: Vec<String> = paths.iter().take(5).map(|path| format!("`{path}`")).collect();
+                let reason = format!("Git does not show where this site's key is stored; look at {}", paths.join(", "));
+                self.describe(KeptBy::Unknown, None, Err(reason))
+            }
+        }
+    }
+
+    fn update_source(&self, source: &SecretSource) -> Delivery {
+        let id = &source.object.id;
+        let (kept_by, steps) = match &source.form {
+            SecretForm::Manifest { written, is_shared, .. } if id.kind == "SealedSecret" => {
+                (KeptBy::SealedSecrets, sealed::update(self, source, written, *is_shared))
+            }
+            SecretForm::Manifest { written, is_shared, is_merged } if sops::is_encrypted(written) => {
+                let steps = if *is_shared {
+                    Ok(sops::edit(&source.file, "the file holds other objects too"))
+                } else {
+                    sops::update_manifest(self, &source.file, written, *is_merged)
                 };
-                let scope = ["cluster-wide", "namespace-wide"].iter().find(is);
-                let scope = scope.map(|scope| format!(" --scope {scope}")).unwrap_or_default();
-                if source.is_shared {
-                    // `--merge-into` drops the other objects.
-                    let note = "the file holds other objects: replace the `SealedSecret` in it with what this prints";
-                    let seal = self.piped(&format!("{}{scope}", self.kubeseal()));
-                    return Delivery {
-                        note: Some(note.to_owned()),
-                        ..self.by(KeptBy::SealedSecrets, Some(source), vec![seal])
-                    };
-                }
-                let seal = self.piped(&format!("{}{scope} --merge-into {file}", self.kubeseal()));
-                self.by(KeptBy::SealedSecrets, Some(source), vec![seal])
+                (KeptBy::Sops, steps)
             }
-            "Secret" if object.value.get("sops").is_none() => {
-                let fact =
-                    "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
-                Delivery { note: Some(fact.to_owned()), ..self.by(KeptBy::PlainText, Some(source), Vec::new()) }
+            SecretForm::EnvFile { is_encrypted: true } => (KeptBy::Sops, Ok(sops::update_env_file(self, source))),
+            SecretForm::Manifest { .. } | SecretForm::EnvFile { .. } => (KeptBy::PlainText, Err(PLAIN_TEXT.to_owned())),
+            SecretForm::Generator => {
+                let advice = "put the key into the generator's input, encrypted, and keep the name of the Secret";
+                (KeptBy::Generator, Err(advice.to_owned()))
             }
-            "Secret" if source.is_shared || has_more(&object.value) => {
-                let fact = "the file holds more than these keys";
-                let edit = format!("sops edit {file}");
-                Delivery { note: Some(fact.to_owned()), ..self.by(KeptBy::Sops, Some(source), vec![edit]) }
-            }
-            "Secret" => {
-                let encrypt = self.piped(&format!("sops encrypt --filename-override {file} --output {file}"));
-                self.by(KeptBy::Sops, Some(source), vec![encrypt])
-            }
-            "ExternalSecret" => self.external(source),
-            kind => {
-                let note = format!("`{kind}` `{}` says where its keys are kept: write them there", object.id.name);
-                Delivery { note: Some(note), ..self.by(KeptBy::Other, Some(source), Vec::new()) }
-            }
+            SecretForm::External(store) => (KeptBy::ExternalSecrets, external::update(self, &source.object, store)),
+            SecretForm::Other => (
+                KeptBy::Other,
+                Err(format!("`{}` `{}` says where its keys are kept: write them there", id.kind, id.name)),
+            ),
+        };
+        self.describe(kept_by, Some(&source.file), steps)
+    }
+
+    /// Returns how to add an encrypted file for the Secret, if the cluster has one for another Secret.
+    fn create_file(&self) -> Option<Delivery> {
+        let like = self.like?;
+        let SecretForm::Manifest { written, .. } = &like.form else { return None };
+
+        // A folder outside the root may be a base of other sites too.
+        let folder = if like.file.is_in(self.root) { like.file.parent() } else { self.root.clone() };
+        let file = folder.join(&format!("{}.yaml", self.secret)).ok()?;
+
+        let (kept_by, steps) = match written.id.kind.as_str() {
+            "SealedSecret" => (KeptBy::SealedSecrets, sealed::create(self, &file)),
+            _ if sops::is_encrypted(written) => (KeptBy::Sops, sops::create(self, &file, written)),
+            _ => return None,
+        };
+        if (self.exists)(&file) {
+            return Some(self.describe(kept_by, None, Err(format!("`{file}` exists: add the Secret in another file"))));
         }
+
+        let steps = steps.map(|steps| steps.with_note("add the file to the `resources` of its kustomization"));
+        Some(self.describe(kept_by, Some(&file), steps))
     }
 
-    /// Returns how a Secret that Git does not know gets its keys: encrypted beside the one that it is like, else in the cluster.
-    fn created(&self) -> Delivery {
-        let beside = self.like.and_then(|like| {
-            let kind = like.object.id.kind.as_str();
-            let file = like.file.parent().join(&format!("{}.yaml", self.secret)).ok()?;
-            let path = quoted(file.as_str());
-            let (kept_by, into) = match kind {
-                "SealedSecret" => (KeptBy::SealedSecrets, format!("{} > {path}", self.kubeseal())),
-                "Secret" if like.object.value.get("sops").is_some() => {
-                    (KeptBy::Sops, format!("sops encrypt --filename-override {path} --output {path}"))
-                }
-                _ => return None,
-            };
-            let note =
-                format!("name the file where `{}` is named, usually in `resources` of a kustomization", like.file);
-            let file = Some(file.to_string());
-            Some(Delivery { file, note: Some(note), ..self.by(kept_by, None, vec![self.piped(&into)]) })
-        });
-        beside.unwrap_or_else(|| {
-            let apply = format!("{} apply --server-side --force-conflicts -f -", self.kubectl());
-            self.by(KeptBy::Cluster, None, vec![self.piped(&apply)])
-        })
+    fn apply(&self) -> Result<Steps, String> {
+        let flags = self.connection_flags()?;
+        let manifest = self.print_manifest(self.secret, Some(self.require_namespace()?), &flags)?;
+        Ok(Steps::single(format!("{manifest} | kubectl{flags} apply --server-side --force-conflicts -f -")))
     }
 
-    /// Returns the command that reaches the cluster.
-    fn kubectl(&self) -> String {
-        self.context.map_or_else(|| "kubectl".to_owned(), |context| format!("kubectl --context {}", quoted(context)))
-    }
-
-    /// Returns the command that encrypts for Sealed Secrets, with the certificate of Git, else with that of the cluster.
-    fn kubeseal(&self) -> String {
-        let certificate = self.certificate.map(|path| format!(" --cert {}", quoted(path.as_str())));
-        format!("kubeseal --format yaml{}", certificate.unwrap_or_default())
-    }
-
-    /// Returns how the keys come into the store that an `ExternalSecret` reads.
-    fn external(&self, source: &SecretSource) -> Delivery {
-        let (mut commands, mut places) = (Vec::new(), Vec::new());
-        for key in KEYS {
-            let (remote, property) = remote(&source.object.value["spec"], key);
-            match source.store.as_ref().and_then(|store| writer(&store.value["spec"]["provider"], &remote, &property)) {
-                Some(write) => {
-                    commands.push(format!("sed -n s/^{key}=//p {} | tr -d '\\n' | {write}", quoted(self.keys)));
-                }
-                None if property.is_empty() => places.push(format!("`{key}` to `{remote}`")),
-                None => places.push(format!("`{key}` to `{property}` of `{remote}`")),
-            }
-        }
-        let store = source.object.text("/spec/secretStoreRef/name").unwrap_or_default();
-        let note = (!places.is_empty()).then(|| format!("write {} in store `{store}`", places.join(", ")));
-        let namespace = self.namespace.map(|name| format!(" -n {}", quoted(name))).unwrap_or_default();
-        let name = quoted(&source.object.id.name);
-        let refresh = format!("annotate externalsecret {name}{namespace} --overwrite force-sync=$(date +%s)");
-        commands.push(format!("{} {refresh}", self.kubectl()));
-        Delivery { note, ..self.by(KeptBy::ExternalSecrets, Some(source), commands) }
-    }
-
-    /// Returns a delivery.
-    fn by(&self, kept_by: KeptBy, source: Option<&SecretSource>, commands: Vec<String>) -> Delivery {
+    fn describe(&self, kept_by: KeptBy, file: Option<&RepoPath>, steps: Result<Steps, String>) -> Delivery {
+        let steps = steps.unwrap_or_else(|reason| Steps { commands: Vec::new(), note: Some(reason) });
         Delivery {
             namespace: self.namespace.map(str::to_owned),
             secret: self.secret.to_owned(),
+            root: self.root.clone(),
+            context: if let KubeContext::Named(name) = self.context { Some(name.to_owned()) } else { None },
             kept_by,
-            file: source.map(|source| source.file.to_string()),
-            commands,
-            note: None,
+            file: file.map(RepoPath::to_string),
+            commands: steps.commands,
+            note: steps.note,
         }
     }
 
-    /// Returns the command that turns the file into a Secret for another one to read.
-    fn piped(&self, into: &str) -> String {
-        let namespace = self.namespace.map(|name| format!(" -n {}", quoted(name))).unwrap_or_default();
-        let (keys, secret) = (quoted(self.keys), quoted(self.secret));
-        format!(
-            "grep ^AWS_ {keys} | kubectl create secret generic {secret}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml | {into}"
-        )
+    /// Returns the fields that the tested key has.
+    fn fields(&self) -> &'static [&'static str] {
+        if self.has_token { &FIELDS } else { &FIELDS[..2] }
     }
-}
 
-/// Returns whether an encrypted Secret has what a new one would lack.
-fn has_more(object: &Value) -> bool {
-    let data = ["data", "stringData"].iter().filter_map(|field| object[field].as_object()).flatten();
-    let has_marks = ["labels", "annotations"].iter().any(|field| object["metadata"].get(field).is_some());
-    has_marks || data.into_iter().any(|(name, _)| !KEYS.contains(&name.as_str()))
-}
-
-/// Returns where an `ExternalSecret` reads one key of its Secret: the entry of the store, and the property in it.
-fn remote(spec: &Value, key: &str) -> (String, String) {
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let of_data = spec["data"].as_array().into_iter().flatten().find(|entry| entry["secretKey"] == key);
-    if let Some(entry) = of_data {
-        return (text(&entry["remoteRef"]["key"]), text(&entry["remoteRef"]["property"]));
+    fn require_namespace(&self) -> Result<&str, String> {
+        self.namespace.ok_or_else(|| "Git does not show the cluster's namespace".to_owned())
     }
-    (text(&spec["dataFrom"][0]["extract"]["key"]), key.to_owned())
-}
 
-/// Returns the command that writes one value from standard input to a store; none if one value is only a part of what it keeps.
-fn writer(provider: &Value, key: &str, property: &str) -> Option<String> {
-    let key = Some(key).filter(|key| !key.is_empty()).map(quoted)?;
-    let vault = &provider["vault"];
-    match vault["path"].as_str() {
-        Some(mount) if vault["version"] != "v1" && !property.is_empty() => {
-            Some(format!("vault kv patch -mount={} {key} {}=-", quoted(mount), quoted(property)))
+    /// Returns the flags with which `kubectl` and `kubeseal` reach the cluster, each after a space.
+    fn connection_flags(&self) -> Result<String, String> {
+        let kubeconfig = self.kubeconfig.map(|file| format!(" --kubeconfig {}", quoted(file))).unwrap_or_default();
+        match self.context {
+            KubeContext::Named(name) => Ok(format!(" --context {}{kubeconfig}", quoted(name))),
+            KubeContext::Current => Ok(kubeconfig),
+            KubeContext::Unknown => Err(UNKNOWN_CONTEXT.to_owned()),
         }
-        _ if !property.is_empty() => None,
-        _ if provider["aws"]["service"] == "SecretsManager" => {
-            Some(format!("aws secretsmanager put-secret-value --secret-id {key} --secret-string file:///dev/stdin"))
-        }
-        _ if provider.get("gcpsm").is_some() => Some(format!("gcloud secrets versions add {key} --data-file=-")),
-        _ => None,
+    }
+
+    /// Returns the pipeline that prints a Secret with the key. `flags` are passed to `kubectl`.
+    fn print_manifest(&self, name: &str, namespace: Option<&str>, flags: &str) -> Result<String, String> {
+        let namespace = namespace.map(|name| format!(" -n {}", quoted(name))).unwrap_or_default();
+        Ok(format!(
+            "grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
+            self.fields().join("|"),
+            quoted(self.keys),
+            quote_name(name)?,
+        ))
+    }
+
+    /// Returns the pipeline that prints one field of the key, without a line break.
+    fn print_value(&self, field: &str) -> String {
+        format!("sed -n 's/^{field}=//p' {} | tr -d '\\n'", quoted(self.keys))
     }
 }
 
-#[cfg(test)]
-mod tests;
+/// Identifies where a source stores the secret key. Secrets with the same identifier always get the same key.
+pub fn storage_id(source: &SecretSource) -> String {
+    match &source.form {
+        SecretForm::External(store) => external::storage_id(&source.object, store.as_ref().ok()),
+        SecretForm::Manifest { written, .. } => format!("{} {}", source.file, written.id),
+        SecretForm::EnvFile { .. } => source.file.to_string(),
+        SecretForm::Generator | SecretForm::Other => format!("{} {}", source.file, source.object.id.name),
+    }
+}
+
+/// Quotes a name for use as an operand.
+fn quote_name(name: &str) -> Result<String, String> {
+    operand(name).ok_or_else(|| format!("a command would take `{name}` for an option"))
+}
+
+/// Quotes a path for use as an operand.
+fn quote_path(path: &RepoPath) -> String {
+    operand(path.as_str()).unwrap_or_else(|| quoted(&format!("./{path}")))
+}

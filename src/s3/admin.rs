@@ -32,6 +32,14 @@ pub struct Admin<'a> {
     now: Timestamp,
 }
 
+/// The kind of account that an access key belongs to.
+pub enum Account {
+    /// Disabling a user also ends the access keys that it owns.
+    User { active_keys: Vec<SecretString> },
+    /// An access key of a user, with its own policy if it has one.
+    AccessKey { policy: Option<Value> },
+}
+
 /// An answer: its status, its code where it is a refusal, and its body.
 struct Answer {
     status: u16,
@@ -84,36 +92,66 @@ impl<'a> Admin<'a> {
         self.call(Method::POST, "update-service-account", &fields, Some(&change))?.taken().map(drop)
     }
 
-    /// Takes a key out of use, whatever kind of account has it. `heir` has to stay in use.
+    /// Adds the statements of a policy to a key's own policy. The key loses no right.
+    ///
+    /// # Errors
+    /// Fails if the key has no policy of its own, or the server does not take the new one.
+    pub fn extend_policy(&self, keys: &Keys, addition: &Value) -> Result<(), Trouble> {
+        let mut policy = self.account(keys.access.expose_secret())?.as_ref().and_then(own_policy).unwrap_or_default();
+        let Some(statements) = policy.get_mut("Statement").and_then(Value::as_array_mut) else {
+            return Err(Trouble::new(Reason::Rejected, "the key has no policy of its own"));
+        };
+
+        statements.extend(addition["Statement"].as_array().into_iter().flatten().cloned());
+        self.allow(keys, &policy)
+    }
+
+    /// Returns the account of an old key that is to be disabled.
+    ///
+    /// # Errors
+    /// Fails if the account cannot be disabled, or if `new_key` would stop with it.
+    pub fn find_account(&self, old_key: &SecretString, new_key: &SecretString) -> Result<Account, Trouble> {
+        let access = old_key.expose_secret();
+        if !self.is_user(access)? {
+            let Some(account) = self.account(access)? else {
+                let fact = "the old key is that of the storage's root user, which only a new password ends";
+                return Err(
+                    Trouble::new(Reason::Rejected, fact).hint("change MINIO_ROOT_PASSWORD and restart the server")
+                );
+            };
+            return Ok(Account::AccessKey { policy: own_policy(&account) });
+        }
+
+        if access == self.keys.access.expose_secret() {
+            let fact = "the old key is that of the admin credentials, which cannot disable themselves";
+            return Err(Trouble::new(Reason::Rejected, fact).hint("--admin-credentials FILE"));
+        }
+
+        let listing = self.decrypt(self.call(Method::GET, "list-service-accounts", &[("user", access)], None)?)?;
+        let active_keys = read_active_keys(&listing, self.now).ok_or_else(unreadable)?;
+        if active_keys.iter().any(|key| key.expose_secret() == new_key.expose_secret()) {
+            let fact = "the new key belongs to the user that has the old one, and would stop with it";
+            return Err(Trouble::new(Reason::Rejected, fact).hint("--admin-credentials FILE"));
+        }
+        Ok(Account::User { active_keys })
+    }
+
+    /// Disables the account of a key.
     ///
     /// # Errors
     /// Says why the key is, or may be, still in use.
-    pub fn disable(&self, access: &SecretString, heir: &SecretString) -> Result<(), Trouble> {
-        let (access, heir) = (access.expose_secret(), heir.expose_secret());
-        if self.is_user(access)? {
-            if access == self.keys.access.expose_secret() {
-                let fact = "the old key is that of the admin credentials, which cannot disable themselves";
-                return Err(Trouble::new(Reason::Rejected, fact).hint("--admin-credentials FILE"));
-            }
-            // What a user's own keys may do ends with the user.
-            if !self.is_user(heir)? && self.account(heir)?.is_some_and(|heir| heir["parentUser"] == access) {
-                let fact = "the new key belongs to the user that has the old one, and would stop with it";
-                return Err(Trouble::new(Reason::Rejected, fact).hint("--admin-credentials FILE"));
-            }
-            let fields = [("accessKey", access), ("status", "disabled")];
-            return self.call(Method::PUT, "set-user-status", &fields, None)?.taken().map(drop);
-        }
-        let Some(account) = self.account(access)? else {
-            let fact = "the old key is that of the storage's root user, which only a new password ends";
-            return Err(Trouble::new(Reason::Rejected, fact).hint("change MINIO_ROOT_PASSWORD and restart the server"));
+    pub fn disable(&self, key: &SecretString, account: &Account) -> Result<(), Trouble> {
+        let name = ("accessKey", key.expose_secret());
+        let Account::AccessKey { policy } = account else {
+            return self.call(Method::PUT, "set-user-status", &[name, ("status", "disabled")], None)?.taken().map(drop);
         };
+
         let mut change = json!({"newStatus": "off"});
         // Without it MinIO drops the policy, and the key could do more than before if somebody enabled it again.
-        let policy = account["policy"].as_str().filter(|_| account["impliedPolicy"] == false);
-        if let Some(policy) = policy.and_then(|policy| serde_json::from_str::<Value>(policy).ok()) {
-            change["newPolicy"] = policy;
+        if let Some(policy) = policy {
+            change["newPolicy"] = policy.clone();
         }
-        self.call(Method::POST, "update-service-account", &[("accessKey", access)], Some(&change))?.taken().map(drop)
+        self.call(Method::POST, "update-service-account", &[name], Some(&change))?.taken().map(drop)
     }
 
     /// Makes the bucket of the place, unless it is there.
@@ -137,9 +175,13 @@ impl<'a> Admin<'a> {
         if answer.code == "XMinioInvalidIAMCredentials" {
             return Ok(None);
         }
+        self.decrypt(answer).map(Some)
+    }
+
+    /// Returns the encrypted JSON body of a response.
+    fn decrypt(&self, answer: Answer) -> Result<Value, Trouble> {
         let text = opened(self.keys.secret.expose_secret(), &answer.taken()?);
-        let account = text.and_then(|text| serde_json::from_slice(&text).ok());
-        account.map(Some).ok_or_else(|| Trouble::new(Reason::CannotTell, "the storage's answer cannot be read"))
+        text.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(unreadable)
     }
 
     /// Calls the API.
@@ -228,4 +270,51 @@ pub fn is_refused(
 /// Returns a failure of this machine, or of what was typed, as the reason why nothing is known.
 fn unusable(failure: Failure) -> Trouble {
     Trouble { reason: Reason::NotAsked, fact: failure.fact, hint: failure.hint }
+}
+
+fn unreadable() -> Trouble {
+    Trouble::new(Reason::CannotTell, "the storage's answer cannot be read")
+}
+
+/// Returns the policy of an access key, unless it inherits that of its user.
+fn own_policy(account: &Value) -> Option<Value> {
+    serde_json::from_str(account["policy"].as_str().filter(|_| account["impliedPolicy"] == false)?).ok()
+}
+
+/// Returns the keys of a listing that are neither disabled nor expired. Older servers list only names.
+fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>> {
+    let accounts = listing.get("accounts")?;
+    if accounts.is_null() {
+        return Some(Vec::new());
+    }
+
+    let is_active = |account: &&Value| {
+        // MinIO writes "never" as the Unix epoch or an earlier time.
+        let end = account["expiration"].as_str().and_then(|text| text.parse::<Timestamp>().ok());
+        account["accountStatus"] != "off" && end.is_none_or(|end| end <= Timestamp::UNIX_EPOCH || end > now)
+    };
+    let name = |account: &Value| account.as_str().or(account["accessKey"].as_str()).map(SecretString::from);
+    accounts.as_array()?.iter().filter(is_active).map(name).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_is_active_unless_the_listing_says_otherwise() {
+        let now = "2026-11-22T10:00:00Z".parse().unwrap();
+        let count = |listing: Value| read_active_keys(&listing, now).map(|keys| keys.len());
+        let listing =
+            |status, end| json!({"accounts": [{"accessKey": "a", "accountStatus": status, "expiration": end}]});
+
+        assert_eq!(count(listing("on", "1970-01-01T00:00:00Z")), Some(1));
+        assert_eq!(count(listing("on", "2027-01-01T00:00:00Z")), Some(1));
+        assert_eq!(count(listing("on", "2026-01-01T00:00:00Z")), Some(0));
+        assert_eq!(count(listing("off", "1970-01-01T00:00:00Z")), Some(0));
+        assert_eq!(count(json!({"accounts": ["a", "b"]})), Some(2));
+        assert_eq!(count(json!({"accounts": null})), Some(0));
+        assert_eq!(count(json!({"accounts": [{}]})), None);
+        assert_eq!(count(json!({})), None);
+    }
 }

@@ -29,7 +29,7 @@ use jiff::Timestamp;
 
 use crate::failure::{Failure, outside};
 use crate::model::probe::{ProbeFinding, ProbeLog};
-pub use admin::{Admin, is_refused};
+pub use admin::{Account, Admin, is_refused};
 pub use keys::Keys;
 pub use list::{Stored, list};
 pub use place::{Place, Style, Trust, Unasked};

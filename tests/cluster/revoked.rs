@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 
 use crate::cluster::incident::{CLUSTER, Incident, backup, collector};
 use crate::cluster::server::json;
-use crate::cluster::setting::{Setting, status};
-use crate::flow::diagnose_probe::{plain, server, sound};
+use crate::cluster::setting::{Setting, kubeconfig, status};
+use crate::flow::diagnose_probe::{BASE64, plain, server, sound};
 use crate::flow::diagnose_storages::origin;
 use crate::world::World;
 
@@ -17,6 +17,9 @@ const SECRET: &str = "/api/v1/namespaces/pxc/secrets/keys";
 /// What `sesame-old` and `sesame-new` are in base64.
 const OLD: &str = "c2VzYW1lLW9sZA==";
 const NEW: &str = "c2VzYW1lLW5ldw==";
+/// `{"accounts":null}`, encrypted for the admin credentials.
+const NO_ACCESS_KEYS: &str =
+    "AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQECAgICAgICAgJUenv3Ji44i8PTuX7p/dfMVTGuXqpVuPFtT+hIQfriAzA=";
 /// The file of the new key.
 const FILE: &str = "AWS_ACCESS_KEY_ID=sesame-new\nAWS_SECRET_ACCESS_KEY=sesame-secret\nOLD_ACCESS_KEY_ID=\"sesame-old\" # of the user\n";
 
@@ -25,7 +28,7 @@ fn secret(access: &str, at: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "Secret",
         "metadata": {"name": "keys", "namespace": "pxc", "creationTimestamp": "2026-01-01T00:00:00Z",
             "managedFields": [{"manager": "kubectl", "operation": "Update", "time": at}]},
-        "data": {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": "eA==", "OLD_ACCESS_KEY_ID": OLD}})
+        "data": {"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": "c2VzYW1lLXNlY3JldA==", "OLD_ACCESS_KEY_ID": OLD}})
 }
 
 /// An API server and a MinIO server whose old key is that of a user.
@@ -43,12 +46,10 @@ impl Scene {
         let seen = Arc::clone(&is_over);
         let (url, _) = server(Box::new(move |request| match request {
             _ if request.starts_with("GET /minio/admin/v3/user-info?accessKey=sesame-old ") => plain(200, "{}"),
-            _ if request.starts_with("GET /minio/admin/v3/user-info") => {
-                plain(404, "{\"Code\":\"XMinioAdminNoSuchUser\"}")
+            _ if request.starts_with("GET /minio/admin/v3/list-service-accounts?user=sesame-old ") => {
+                plain(200, &format!("{BASE64}{NO_ACCESS_KEYS}"))
             }
-            _ if request.starts_with("GET /minio/admin/v3/info-service-account") => {
-                plain(404, "{\"Code\":\"XMinioInvalidIAMCredentials\"}")
-            }
+            _ if request.contains(" /closed/") => plain(403, "<Error><Code>AccessDenied</Code></Error>"),
             _ if request.starts_with("PUT /minio/admin/v3/set-user-status?accessKey=sesame-old&status=disabled ") => {
                 seen.store(true, SeqCst);
                 plain(200, "")
@@ -105,6 +106,7 @@ fn an_old_key_that_nothing_has_ends_once() {
     let said = "Disabled the old key: minio-a. No Secret of 1 cluster has it\n";
     assert!(run.code == 0 && run.stdout.starts_with(said), "{run:?}");
     assert!(scene.is_over.load(SeqCst));
+    assert!(run.stdout.contains("the whole user is disabled"), "{run:?}");
     let run = scene.revoked();
     assert!(run.code == 0 && run.stdout.starts_with("The old key was disabled already: minio-a."), "{run:?}");
     let secrets = scene.setting.server.lines().into_iter().filter(|line| line.contains("/secrets"));
@@ -152,5 +154,99 @@ fn the_old_key_is_read_from_its_secret_only_where_that_is_asked_for() {
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
         let text = std::fs::read_to_string(scene.world.repo().join(file)).unwrap();
         assert_eq!(text.contains("\nOLD_ACCESS_KEY_ID=sesame-old\n"), !more.is_empty(), "{file}");
+        assert_eq!(run.stdout.contains("--revoke needs the old access key"), more.is_empty(), "{run:?}");
     }
+}
+
+#[test]
+fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
+    let new_key = "AWS_ACCESS_KEY_ID=sesame-new\nAWS_SECRET_ACCESS_KEY=sesame-secret";
+
+    for (stored, added) in [(OLD, "\nOLD_ACCESS_KEY_ID=sesame-old\n"), (NEW, "")] {
+        let scene = Scene::of(|incident| incident.instead[0].1 = json(200, &secret(stored, "2026-11-22T08:00:00Z")));
+        let file = scene.world.top().join("new.env");
+        std::fs::write(&file, new_key).unwrap();
+        let kubeconfig = scene.setting.kubeconfig();
+        let command = [
+            "key",
+            "--credentials",
+            "../new.env",
+            "--storage",
+            "minio-a",
+            "--read-secrets",
+            "--kubeconfig",
+            kubeconfig.to_str().unwrap(),
+        ];
+
+        for _ in 0..2 {
+            let run = scene.world.leeward(&command);
+            assert_eq!(std::fs::read_to_string(&file).unwrap(), format!("{new_key}{added}"));
+            assert_eq!(run.stderr.contains("the Secrets have the new key already"), stored == NEW, "{run:?}");
+        }
+    }
+}
+
+#[test]
+fn the_old_key_stays_if_the_stored_key_is_not_the_tested_one() {
+    for field in ["AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"] {
+        let mut stored = secret(NEW, "2026-11-22T08:00:00Z");
+        stored["data"][field] = "eA==".into();
+
+        Scene::of(|incident| incident.instead[0].1 = json(200, &stored)).stays("not exactly the key that was tested");
+    }
+}
+
+#[test]
+fn the_old_key_stays_if_the_new_one_cannot_reach_a_backup() {
+    let scene = Scene::of(|incident| incident.backups[1]["status"]["destination"] = "s3://closed/2025/full".into());
+
+    scene.stays("is not known to work in `closed/2025`");
+}
+
+#[test]
+fn the_old_key_stays_until_each_site_was_read() {
+    let scene = Scene::of(|_| {});
+    let manifest = scene.world.read("pxc/cluster.yaml").replace("pxc-a", "pxc-us");
+    scene.world.write("us/cluster.yaml", &manifest);
+    scene.world.write("us/kustomization.yaml", "resources: [cluster.yaml]\n");
+    scene.world.commit("add a site");
+    scene.stays("us:pxc/cluster1 may still use the old key");
+
+    scene.world.write("leeward.yaml", "version: 1\nclusters: {'us:pxc/cluster1': {context: us}}\n");
+    scene.world.commit("name its context");
+    let start_site = |access_key| {
+        let incident =
+            Incident { cluster: serde_json::from_str(&manifest).unwrap(), collectors: Vec::new(), ..Incident::new() };
+        let site = incident.but(SECRET, json(200, &secret(access_key, "2026-11-22T08:00:00Z"))).setting();
+
+        let server = format!("clusters: [{{name: us, cluster: {{server: 'http://127.0.0.1:{}'}}}}, ", site.server.port);
+        let config = kubeconfig(scene.setting.server.port, "{}")
+            .replace("clusters: [", &server)
+            .replace("contexts: [", "contexts: [{name: us, context: {cluster: us, user: u}}, ");
+        std::fs::write(scene.setting.kubeconfig(), config).unwrap();
+        site
+    };
+
+    let _before = start_site(OLD);
+    scene.stays("still has the old key in context `us`");
+
+    let _after = start_site(NEW);
+    let run = scene.revoked();
+    assert!(run.stdout.contains("No Secret of 2 clusters has it") && scene.is_over.load(SeqCst), "{run:?}");
+}
+
+#[test]
+fn one_api_server_does_not_vouch_for_a_folder_that_two_sites_deploy() {
+    let scene = Scene::of(|_| {});
+    let deployment = json!({
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "metadata": {"name": "db", "namespace": "flux-system"},
+        "spec": {"path": "pxc", "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
+    });
+    for site in ["eu", "us"] {
+        scene.world.write(&format!("flux/{site}/db.yaml"), &deployment.to_string());
+    }
+    scene.world.commit("deploy twice");
+
+    scene.stays("`pxc` is deployed 2 times, and leeward found 1");
 }

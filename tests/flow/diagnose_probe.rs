@@ -6,6 +6,8 @@ use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
 use crate::world::{NOW, Run, World};
@@ -18,6 +20,8 @@ pub(crate) const KEYS: [(&str, &str); 2] =
 /// A list of a bucket.
 const LIST: &str = "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>";
 
+/// The prefix of a binary body, which follows it in Base64.
+pub(crate) const BASE64: &str = "base64:";
 /// The body that stands for what was written last.
 pub(crate) const WRITTEN: &str = "what was written";
 
@@ -65,7 +69,11 @@ fn answer(stream: &TcpStream, mind: &Mind, seen: &Mutex<Vec<String>>, written: &
     if first.starts_with("PUT") {
         *written.lock().unwrap() = taken;
     }
-    let body = if body == WRITTEN { written.lock().unwrap().clone() } else { body.into_bytes() };
+    let body = match body.strip_prefix(BASE64) {
+        Some(encoded) => STANDARD.decode(encoded).unwrap(),
+        None if body == WRITTEN => written.lock().unwrap().clone(),
+        None => body.into_bytes(),
+    };
     let length =
         if request.starts_with("HEAD") { String::new() } else { format!("Content-Length: {}\r\n", body.len()) };
     let body = if request.starts_with("HEAD") { Vec::new() } else { body };

@@ -1,6 +1,8 @@
 //! `key` against a scripted storage: a key is made once, whatever dies on the way; the answer names the call that fails; no key
 //! stands anywhere but in its file.
 
+mod secrets;
+
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -34,6 +34,8 @@ pub struct KeyReport {
     pub secrets: Vec<String>,
     /// How each Secret gets the new key.
     pub deliveries: Vec<Delivery>,
+    /// Risks that the test does not rule out, and side effects of disabling the old key.
+    pub warnings: Vec<String>,
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<String>,
@@ -119,6 +121,7 @@ impl KeyReport {
             if self.operation == "revoked" { "Disabled the old key" } else { "The old key was disabled already" };
         let clusters = counted(self.clusters.len(), "cluster", "clusters");
         page.sentence(&format!("{done}: {}. No Secret of {clusters} has it", self.storage));
+        page.rows("warning", &self.warnings);
         if with_details {
             page.rows("read", [self.secrets.join(", ")]);
         }
@@ -188,6 +191,7 @@ impl Report for KeyReport {
                 page.table(&HEADS, rows.chain(beside.map(|row| row.map(str::to_owned).into())));
             }
         }
+        page.rows("warning", &self.warnings);
         self.deliver(&mut page, with_details);
         page.next(&self.next);
         page.text
@@ -217,6 +221,7 @@ mod tests {
             places,
             secrets: Vec::new(),
             deliveries: Vec::new(),
+            warnings: Vec::new(),
             next: None,
         };
         report.text(false).split_whitespace().collect::<Vec<_>>().join(" ")

@@ -41,7 +41,7 @@ pub use incident::{IncidentFile, incidents};
 pub use resolve::{PathKind, Resolved, read, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use roots::SurveyedTree;
-pub use secret::{SecretSource, SecretSources};
+pub use secret::{Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree};
 
 /// What a tree holds for leeward.
 #[derive(Debug, Clone, PartialEq)]

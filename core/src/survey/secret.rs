@@ -1,72 +1,221 @@
-//! Where Secrets come from, as far as Git says it. Reads names and structure; a value is never shown.
+//! Finds the source in Git of a cluster's Secret. A source belongs to a site: namespace and name alone do not identify it.
 
-use std::collections::BTreeMap;
+mod manifests;
+mod origin;
+mod sealing;
+mod site;
 
-use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{documents, scan};
-use crate::kustomize::encoding;
+use super::Root;
 use crate::kustomize::files::{Entry, Files};
+use crate::model::backup::Storage;
+use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::model::yaml;
+use manifests::{Bundle, Manifests, Role};
+pub use sealing::{Sealing, SealingController};
+use site::{Relation, SiteMap};
 
-/// What Git says of a Secret.
+/// The result of looking for a Secret in Git.
 #[derive(Debug, Clone, PartialEq)]
-pub struct SecretSource {
-    /// The file.
-    pub file: RepoPath,
-    /// The Secret itself, or the object that an operator makes it from.
-    pub object: Object,
-    /// Whether the file holds other objects too, so that no program may overwrite it.
-    pub is_shared: bool,
-    /// The store of an `ExternalSecret`.
-    pub store: Option<Object>,
+pub enum SecretLookup {
+    /// Git does not define the Secret for this site.
+    Absent,
+    /// These files or folders define a Secret of that name, and Git does not show which one applies.
+    Ambiguous(Vec<RepoPath>),
+    Found(Box<SecretSource>),
 }
 
-/// Everything that a tree says of Secrets, by their names.
-pub struct SecretSources(BTreeMap<String, Vec<SecretSource>>);
+/// The definition of a Secret in Git.
+#[derive(Debug, Clone, PartialEq)]
+pub struct SecretSource {
+    pub file: RepoPath,
+    /// The Secret, or the object that an operator creates it from, as it is deployed.
+    pub object: Object,
+    pub form: SecretForm,
+}
+
+/// How a file defines a Secret.
+#[derive(Debug, Clone, PartialEq)]
+pub enum SecretForm {
+    /// A `Secret` or `SealedSecret` manifest.
+    Manifest {
+        /// The object before kustomize changes it.
+        written: Object,
+        /// Whether the file holds other objects too.
+        is_shared: bool,
+        /// Whether the build merges it with another manifest.
+        is_merged: bool,
+    },
+    /// An env file of a `secretGenerator`.
+    EnvFile { is_encrypted: bool },
+    /// A `secretGenerator` with literals, whole files or a name that depends on the content.
+    Generator,
+    /// An `ExternalSecret`, with its store or the reason why the store is not known.
+    External(Result<Object, String>),
+    /// An object of another operator.
+    Other,
+}
+
+/// The input of [`SecretSources::read`].
+pub struct SecretTree<'a> {
+    pub files: &'a dyn Files,
+    pub paths: &'a [(String, Entry)],
+    /// Every deployed root, with or without a cluster.
+    pub roots: &'a [Root],
+    pub clusters: &'a [Cluster],
+    /// The kubeconfig contexts of the clusters, where they are known.
+    pub contexts: &'a BTreeMap<ClusterId, String>,
+    /// Builds a root as its controller applies it. Returns `None` if the build fails.
+    pub build: &'a dyn Fn(&Root) -> Option<Vec<Object>>,
+}
+
+/// An object, with the bundle that deploys it.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    bundle: &'a Bundle,
+    object: &'a Object,
+}
+
+/// The Secrets, secret stores and sealing certificates of a tree.
+pub struct SecretSources {
+    manifests: Manifests,
+    sites: SiteMap,
+    /// The clusters below a folder that read a Secret of a given name.
+    readers: BTreeMap<(RepoPath, String), BTreeSet<ClusterId>>,
+    certificates: BTreeMap<RepoPath, Vec<RepoPath>>,
+}
 
 impl SecretSources {
-    /// Reads every manifest of a tree that may hold one.
+    /// Reads a tree, and builds the roots that define Secrets or stores.
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    pub fn read(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Self> {
-        let (mut sources, mut stores) = (BTreeMap::<String, Vec<SecretSource>>::new(), BTreeMap::new());
-        let is_manifest = |(path, entry): &&(String, Entry)| matches!(entry, Entry::File { .. }) && scan::is_yaml(path);
-        for (path, _) in paths.iter().filter(is_manifest) {
-            let bytes = files.read(path)?;
-            let text = encoding::likely_text(&bytes);
-            let Ok(file) = RepoPath::parse(path) else { continue };
-            let objects = documents::read(&text, |part| part.contains("Secret")).values;
-            for object in objects.into_iter().map(Object::new) {
-                if let Some(name) = object.made_secret().map(str::to_owned) {
-                    let is_alone = |all: &Vec<Value>| all.len() == 1 && all[0] == object.value;
-                    let is_shared = !yaml::documents(&text).is_ok_and(|all| is_alone(&all));
-                    let source = SecretSource { file: file.clone(), object, is_shared, store: None };
-                    sources.entry(name).or_default().push(source);
-                } else if object.id.kind.ends_with("SecretStore") {
-                    stores.insert(object.id.name.clone(), object);
+    pub fn read(tree: &SecretTree<'_>) -> anyhow::Result<Self> {
+        let inputs: Vec<_> = tree.roots.iter().map(|root| manifests::list_inputs(tree.files, root)).collect();
+
+        let mut readers: BTreeMap<_, BTreeSet<ClusterId>> = BTreeMap::new();
+        for cluster in tree.clusters {
+            for name in cluster.backup.storages.values().filter_map(Storage::credentials_secret) {
+                for folder in ancestors(&cluster.id.root) {
+                    readers.entry((folder, name.to_owned())).or_default().insert(cluster.id.clone());
                 }
             }
         }
-        for source in sources.values_mut().flatten() {
-            source.store = source.object.text("/spec/secretStoreRef/name").and_then(|name| stores.get(name)).cloned();
-        }
-        Ok(Self(sources))
+
+        Ok(Self {
+            manifests: Manifests::read(tree, &inputs)?,
+            sites: SiteMap::new(tree, &inputs),
+            readers,
+            certificates: sealing::find_certificates(tree)?,
+        })
     }
 
-    /// Returns what the tree says of a Secret; of several files, the one in its namespace and closest to `root`.
-    pub fn of(&self, root: &RepoPath, (namespace, name): (Option<&str>, &str)) -> Option<&SecretSource> {
-        let is_here = |source: &&SecretSource| {
-            let there = source.object.id.namespace.as_deref();
-            there.is_none() || namespace.is_none() || there == namespace
-        };
-        let n_common = |source: &SecretSource| {
-            source.file.folders().filter(|folder| root.folders().any(|other| other == *folder)).count()
-        };
-        let found = self.0.get(name)?.iter().filter(is_here);
-        found.max_by_key(|source| (source.object.id.namespace.is_some(), n_common(source)))
+    /// Finds the source of a Secret in a cluster's namespace, on that cluster's site.
+    pub fn find(&self, cluster: &ClusterId, name: &str) -> SecretLookup {
+        let role = Role::Secret(name.to_owned());
+        let mut candidates = self.find_on_site(cluster, &role);
+        let is_on_site = !candidates.is_empty();
+
+        if !is_on_site {
+            candidates = self.manifests.find(&role, cluster);
+            candidates.retain(|candidate| self.sites.relate(cluster, candidate.bundle) != Relation::Different);
+
+            let is_nearest = |candidate: &Candidate<'_>| self.is_nearest_reader(cluster, candidate, name);
+            let nearest: Vec<_> = candidates.iter().copied().filter(is_nearest).collect();
+            if nearest.is_empty() && !candidates.is_empty() {
+                return self.ambiguous(&candidates);
+            }
+            candidates = nearest;
+        }
+
+        if candidates.is_empty() {
+            return SecretLookup::Absent;
+        }
+        let Some(candidate) = only(&candidates) else { return self.ambiguous(&candidates) };
+        let Some(mut source) = origin::trace(&self.manifests, candidate) else { return self.ambiguous(&candidates) };
+
+        if candidate.object.id.kind == "ExternalSecret" {
+            source.form = SecretForm::External(if is_on_site {
+                self.find_store(cluster, &candidates)
+            } else {
+                Err("Git does not show that this file is deployed to the cluster's site".to_owned())
+            });
+        }
+        SecretLookup::Found(Box::new(source))
     }
+
+    /// Returns whether two clusters can run on one API server.
+    pub fn may_share_site(&self, one: &ClusterId, other: &ClusterId) -> bool {
+        self.sites.relate_clusters(one, other) != Relation::Different
+    }
+
+    /// Returns the objects with a role that are known to be deployed to a cluster's site.
+    fn find_on_site(&self, cluster: &ClusterId, role: &Role) -> Vec<Candidate<'_>> {
+        let own = self.manifests.find_in_root(role, cluster);
+        if !own.is_empty() {
+            return own;
+        }
+
+        let all = self.manifests.find(role, cluster).into_iter();
+        let (built, unbuilt): (Vec<_>, Vec<_>) = all
+            .filter(|candidate| self.sites.relate(cluster, candidate.bundle) == Relation::Same)
+            .partition(|candidate| candidate.bundle.is_built);
+        if built.is_empty() { unbuilt } else { built }
+    }
+
+    /// Returns whether the folder layout assigns a candidate to this cluster and to no cluster of another site.
+    fn is_nearest_reader(&self, cluster: &ClusterId, candidate: &Candidate<'_>, name: &str) -> bool {
+        if self.sites.relate(cluster, candidate.bundle) == Relation::DeployedSeparately {
+            return false;
+        }
+
+        for folder in ancestors(&candidate.bundle.path) {
+            let contains_cluster = cluster.root.is_in(&folder);
+            let readers = self.readers.get(&(folder, name.to_owned())).into_iter().flatten();
+            let has_rival = readers
+                .filter(|reader| candidate.is_visible_to(reader))
+                .any(|reader| self.sites.relate_clusters(cluster, reader) != Relation::Same);
+            if has_rival || contains_cluster {
+                return !has_rival;
+            }
+        }
+        false
+    }
+
+    /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each bundle that deploys it.
+    fn find_store(&self, cluster: &ClusterId, deployments: &[Candidate<'_>]) -> Result<Object, String> {
+        let external = deployments[0].object;
+        let name = external.text("/spec/secretStoreRef/name").ok_or("it has no `secretStoreRef`")?;
+        let kind = external.text("/spec/secretStoreRef/kind").unwrap_or("SecretStore");
+
+        let stores = self.find_on_site(cluster, &Role::Store { kind: kind.to_owned(), name: name.to_owned() });
+        let store = only(&stores).ok_or_else(|| format!("Git does not show which {kind} `{name}` this site has"))?;
+
+        match deployments.iter().chain(&stores).find_map(Candidate::patching_owner) {
+            Some(owner) => Err(format!("`{}` may change the address after the build", owner.object)),
+            None => Ok(store.object.clone()),
+        }
+    }
+
+    fn ambiguous(&self, candidates: &[Candidate<'_>]) -> SecretLookup {
+        let locate = |candidate: &Candidate<'_>| {
+            origin::trace(&self.manifests, *candidate)
+                .map_or_else(|| candidate.bundle.path.clone(), |source| source.file)
+        };
+        let paths: BTreeSet<RepoPath> = candidates.iter().map(locate).collect();
+        SecretLookup::Ambiguous(paths.into_iter().collect())
+    }
+}
+
+/// Returns the first candidate if all of them are the same object.
+fn only<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+    let first = *candidates.first()?;
+    candidates.iter().all(|other| other.object == first.object).then_some(first)
+}
+
+/// Returns a folder and its parents, up to the top of the repository.
+fn ancestors(folder: &RepoPath) -> impl Iterator<Item = RepoPath> + use<> {
+    std::iter::successors(Some(folder.clone()), |folder| (!folder.as_str().is_empty()).then(|| folder.parent()))
 }

@@ -39,11 +39,22 @@ pub(super) fn read(file: &Path) -> anyhow::Result<Option<Keys>> {
     }
 }
 
-/// Returns whether other programs can read the key line by line.
-pub(super) fn is_plain(file: &Path, keys: &Keys) -> bool {
-    let text = std::fs::read_to_string(file).unwrap_or_default();
-    let wanted = [("AWS_ACCESS_KEY_ID", &keys.access), ("AWS_SECRET_ACCESS_KEY", &keys.secret)];
-    wanted.iter().all(|(name, value)| text.lines().any(|line| line == format!("{name}={}", value.expose_secret())))
+/// Appends old access keys to a file of `NAME=VALUE` lines.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub(super) fn append_old(file: &Path, old: &[&SecretString]) -> std::io::Result<()> {
+    let separator = if std::fs::read(file)?.ends_with(b"\n") { "" } else { "\n" };
+    let lines: Vec<String> = old.iter().map(|key| format!("{OLD}={}\n", key.expose_secret())).collect();
+
+    let mut opened = OpenOptions::new().append(true).open(file)?;
+    opened.write_all(format!("{separator}{}", lines.concat()).as_bytes())?;
+    opened.sync_all()
+}
+
+/// Returns the old access keys of a regular file. A pipe cannot be read twice.
+pub(super) fn recorded_old(file: &Path) -> Vec<SecretString> {
+    if file.is_file() { old(file).unwrap_or_default() } else { Vec::new() }
 }
 
 /// Returns whether leeward made a key up.
@@ -53,7 +64,7 @@ pub(super) fn is_ours(keys: &Keys) -> bool {
 
 /// Returns the day on which the key ends, if leeward wrote one.
 pub(super) fn expires(file: &Path) -> Option<Date> {
-    let text = std::fs::read_to_string(file).ok()?;
+    let text = file.is_file().then(|| std::fs::read_to_string(file))?.ok()?;
     text.lines().find_map(|line| line.strip_prefix(EXPIRES)?.strip_prefix('=')?.parse().ok())
 }
 

@@ -1,11 +1,18 @@
 //! `key`: a new key for a storage is made and proven, and the old one disabled. The key is written to its file before the storage
 //! has it, so that a run that dies leaves nothing that the same command does not finish.
 
+mod archives;
 mod file;
+mod inventory;
+mod live;
 mod places;
 mod publish;
 mod revoke;
 mod secrets;
+mod sharing;
+mod spelling;
+mod trial;
+mod warnings;
 
 use std::time::Duration;
 
@@ -21,17 +28,25 @@ use crate::model::backup::Storage;
 use crate::model::live::{Reason, Trouble};
 use crate::model::shell::quoted;
 use crate::report::{KeyCall, KeyPlace, KeyReport};
-use crate::s3::{Admin, Keys, Place, Proof, policy, prove};
+use crate::s3::{Admin, Keys, policy};
+use archives::Archives;
+use inventory::Inventory;
+use live::LiveState;
 use places::Subject;
+use secrets::CurrentKeys;
+use trial::{MISSING_BUCKET, Trial, list_places};
 
-/// What a server answers to a key that it does not know, and for a bucket that it does not have.
+/// What a server answers to a key that it does not know.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
-const MISSING_BUCKET: &str = "NoSuchBucket";
 
 /// What a run works with.
 struct Run<'a> {
     args: &'a KeyArgs,
     subject: &'a Subject,
+    live: LiveState,
+    archives: Archives,
+    /// The result of `--read-secrets`.
+    current: CurrentKeys,
     /// The keys of somebody who may make others.
     admin: Option<Keys>,
     now: Timestamp,
@@ -39,65 +54,106 @@ struct Run<'a> {
 
 /// Runs the verb.
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
-    let subject = places::find(args)?;
+    let (subject, inventory) = places::find(args)?;
     let admin = args.admin_credentials.as_deref().map(files::keys).transpose()?.or_else(files::keys_of_minio);
-    let run = Run { args, subject: &subject, admin, now };
-    if args.revoke {
-        return Ok(Answer::of(&run.revoked()?, format));
-    }
     let found = file::read(&args.credentials)?;
-    let mut is_made = found.is_none();
-    let (keys, mut notes) = found.map_or_else(|| run.made(), |keys| Ok((keys, Vec::new())))?;
-    notes.extend(subject.unread.iter().map(|why| format!("the key may miss a folder: {why}")));
-    if Repository::taking(&args.credentials).is_some() {
-        notes.push(format!("git does not ignore `{}`: its key could be committed", args.credentials.display()));
-    }
-    let mut proofs = run.proven(&keys)?;
-    let says =
-        |proofs: &[Proof], code| proofs.iter().flat_map(|proof| &proof.calls).any(|call| call.code() == Some(code));
-    // A run that died had written the key, and the storage has not got it yet.
-    if !is_made && run.admin.is_some() && says(&proofs, UNKNOWN_KEY) {
-        run.create(&keys).map_err(|trouble| run.failure(trouble))?;
-        is_made = true;
-        proofs = run.proven(&keys)?;
-    }
-    if args.to.is_some() && run.admin.is_some() && says(&proofs, MISSING_BUCKET) {
-        run.buckets()?;
-        proofs = run.proven(&keys)?;
-    }
-    if run.admin.is_some() && file::is_ours(&keys) && is_without_head(&proofs) {
-        match run.admin().and_then(|admin| admin.allow(&keys, &policy(&subject.places, true))) {
-            Ok(()) => proofs = run.proven(&keys)?,
-            Err(trouble) => notes.push(format!("the policy of the key could not be changed: {}", trouble.fact)),
-        }
-    }
-    let mut report = run.report(is_made, &proofs);
-    if report.works == Some(true) {
-        if file::is_plain(&args.credentials, &keys) {
-            report.deliveries = publish::deliveries(args, subject.secrets())?;
-        } else {
-            let file = args.credentials.display();
-            notes.push(format!(
-                "for commands that fill the Secrets, write the key to `{file}` as lines NAME=VALUE without quotes"
-            ));
-        }
-    }
-    let code = match report.works {
-        Some(true) => 0,
-        Some(false) => 1,
-        None => 4,
-    };
-    Ok(Answer { code, notes, ..Answer::of(&report, format) })
-}
 
-/// Returns whether a key may do everything but ask for a bucket: an older MinIO wants another policy for that. No backup can use
-/// such a key yet, so a new policy takes nothing from anybody.
-fn is_without_head(proofs: &[Proof]) -> bool {
-    let mut refused = proofs.iter().flat_map(|proof| &proof.calls).filter(|call| call.code().is_some()).peekable();
-    refused.peek().is_some() && refused.all(|call| call.operation == "HeadBucket")
+    let live = inventory.as_ref().map(|git| LiveState::read(args, git, &subject)).transpose()?.unwrap_or_default();
+    let current = if args.read_secrets { CurrentKeys::collect(&live) } else { CurrentKeys::default() };
+
+    let mut access_keys = file::recorded_old(&args.credentials);
+    access_keys.extend(current.keys.iter().chain(found.as_ref().map(|keys| &keys.access)).cloned());
+    let archives = inventory.as_ref().map(|git| Archives::find(git, &subject, &live, &access_keys)).unwrap_or_default();
+
+    let run = Run { args, subject: &subject, live, archives, current, admin, now };
+    if args.revoke {
+        return Ok(Answer::of(&run.revoke(found)?, format));
+    }
+    run.provide_key(found, inventory.as_ref(), format)
 }
 
 impl Run<'_> {
+    /// Makes a key unless one was found, tests it, and reports how to store it.
+    fn provide_key(
+        &self,
+        found: Option<Keys>,
+        inventory: Option<&Inventory>,
+        format: Format,
+    ) -> anyhow::Result<Answer> {
+        let path = &self.args.credentials;
+        let mut is_made = found.is_none();
+        let keys = found.map_or_else(|| self.made(), Ok)?;
+
+        let mut notes = self.current.notes.clone();
+        notes.extend(self.record_old_keys(&keys).err());
+        notes.extend(
+            self.subject
+                .unread
+                .iter()
+                .chain(&self.archives.invalid)
+                .map(|why| format!("the key may miss a folder: {why}")),
+        );
+        if Repository::taking(path).is_some() {
+            notes.push(format!("git does not ignore `{}`: its key could be committed", path.display()));
+        }
+
+        let mut trials = self.test_key(&keys)?;
+        if self.admin.is_some() {
+            // A run that died had written the key, and the storage has not got it yet.
+            if !is_made && trials.iter().any(|trial| trial.has_code(UNKNOWN_KEY)) {
+                self.create(&keys).map_err(|trouble| self.failure(trouble))?;
+                is_made = true;
+                trials = self.test_key(&keys)?;
+            }
+            if self.args.to.is_some() && trials.iter().any(|trial| trial.has_code(MISSING_BUCKET)) {
+                self.buckets()?;
+                trials = self.test_key(&keys)?;
+            }
+            if file::is_ours(&keys) {
+                notes.extend(self.repair_policy(&keys, &mut trials)?);
+            }
+        }
+
+        let excused = self.excuse_unused(&mut trials);
+        let mut report = self.report(is_made, &trials);
+        if let (Some(true), Some(inventory)) = (report.works, inventory) {
+            report.warnings = [excused, self.list_warnings()].concat();
+            report.deliveries = self.plan_deliveries(inventory, &keys)?;
+
+            if let Err(advice) = spelling::check(path, &keys) {
+                notes.push(format!("commands would not read the tested key from `{}`: {advice}", path.display()));
+                for delivery in report.deliveries.iter_mut().filter(|delivery| !delivery.commands.is_empty()) {
+                    delivery.withhold("no command can read the key file as it is".to_owned());
+                }
+            }
+        }
+
+        let code = match report.works {
+            Some(true) => 0,
+            Some(false) => 1,
+            None => 4,
+        };
+        Ok(Answer { code, notes, ..Answer::of(&report, format) })
+    }
+
+    /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for the user.
+    fn record_old_keys(&self, new_key: &Keys) -> Result<(), String> {
+        let path = &self.args.credentials;
+        let recorded = file::recorded_old(path);
+        let is_known = |key| recorded.iter().chain([&new_key.access]).any(|known| secrets::is_same(known, key));
+        let missing: Vec<_> = self.current.keys.iter().filter(|key| !is_known(key)).collect();
+
+        let result = if !missing.is_empty() {
+            spelling::check(path, new_key)
+                .and_then(|()| file::append_old(path, &missing).map_err(|error| error.to_string()))
+        } else if recorded.is_empty() && !self.current.keys.is_empty() {
+            Err("the Secrets have the new key already".to_owned())
+        } else {
+            Ok(())
+        };
+        result.map_err(|reason| format!("the old key was not written to `{}`: {reason}", path.display()))
+    }
+
     /// Returns how long a step may take, and the time.
     fn clock(&self) -> (Duration, Timestamp) {
         (Duration::from_secs(self.args.timeout), self.now)
@@ -117,7 +173,7 @@ impl Run<'_> {
     ///
     /// # Errors
     /// Refuses a run that could not make one. If the storage did not take the key, no file stays.
-    fn made(&self) -> anyhow::Result<(Keys, Vec<String>)> {
+    fn made(&self) -> anyhow::Result<Keys> {
         let path = &self.args.credentials;
         if self.admin.is_none() {
             let fact =
@@ -126,11 +182,9 @@ impl Run<'_> {
         }
         // Nothing is written for a storage that leeward can make no key on.
         self.admin().map_err(|trouble| self.failure(trouble))?;
-        let (old, notes) =
-            if self.args.read_secrets { secrets::old(self.args, self.subject)? } else { Default::default() };
         let days = self.args.expires.map(|days| SignedDuration::from_hours(i64::from(days) * 24));
         let expires = days.map(|days| (self.now + days).to_zoned(TimeZone::UTC).date());
-        let keys = file::write(path, &old, expires)?;
+        let keys = file::write(path, &self.current.keys, expires)?;
         self.create(&keys).map_err(|trouble| {
             if matches!(trouble.reason, Reason::Forbidden | Reason::Rejected | Reason::NotAsked) {
                 drop(std::fs::remove_file(path));
@@ -139,7 +193,7 @@ impl Run<'_> {
             let fact = format!("{}; the storage may have the key of `{}`", trouble.fact, path.display());
             outside(fact).hint(self.again())
         })?;
-        Ok((keys, notes))
+        Ok(keys)
     }
 
     /// Returns the command that makes or tests the key again.
@@ -152,7 +206,7 @@ impl Run<'_> {
         // It works until the end of that day.
         let day = file::expires(&self.args.credentials).and_then(|day| day.tomorrow().ok());
         let end = day.and_then(|day| day.to_zoned(TimeZone::UTC).ok()).map(|end| end.timestamp());
-        self.admin()?.create(keys, &policy(&self.subject.places, false), end)
+        self.admin()?.create(keys, &policy(&list_places(&self.list_folders()), false), end)
     }
 
     /// Makes the buckets that are missing.
@@ -163,12 +217,6 @@ impl Run<'_> {
             made.map_err(|trouble| self.failure(trouble))?;
         }
         Ok(())
-    }
-
-    /// Tries a key at every place.
-    fn proven(&self, keys: &Keys) -> anyhow::Result<Vec<Proof>> {
-        let random = getrandom::u64().map_err(|error| outside(format!("no random bytes: {error}")))?;
-        Ok(prove(&self.subject.places, keys, &format!("leeward-probe-{random:016x}"), self.clock())?)
     }
 
     /// Returns why something did not come about; a storage without the admin API needs a person.
@@ -186,14 +234,14 @@ impl Run<'_> {
     }
 
     /// Returns what the tests of a key came to.
-    fn report(&self, is_made: bool, proofs: &[Proof]) -> KeyReport {
-        let place = |(place, proof): (&Place, &Proof)| KeyPlace {
-            path: place.path(),
+    fn report(&self, is_made: bool, trials: &[Trial]) -> KeyReport {
+        let place = |Trial { folder, proof }: &Trial| KeyPlace {
+            path: folder.place.path(),
             calls: proof.calls.iter().map(|call| KeyCall::new(call.operation, call.answer.clone())).collect(),
             is_wider: proof.is_wider,
-            left: proof.left.as_ref().map(|key| format!("{}/{key}", place.bucket)),
+            left: proof.left.as_ref().map(|key| format!("{}/{key}", folder.place.bucket)),
         };
-        let places: Vec<KeyPlace> = self.subject.places.iter().zip(proofs).map(place).collect();
+        let places: Vec<KeyPlace> = trials.iter().map(place).collect();
         let mut report = KeyReport {
             operation: if is_made { "made" } else { "tested" },
             storage: self.subject.name.clone(),
@@ -204,6 +252,7 @@ impl Run<'_> {
             places,
             secrets: Vec::new(),
             deliveries: Vec::new(),
+            warnings: Vec::new(),
             next: None,
         };
         report.next = if report.works == Some(true) { self.next() } else { None };
@@ -225,16 +274,22 @@ impl Run<'_> {
         let mut command = Command::new("propose");
         let is_new = self.args.bucket.is_some();
         let place = if is_new { "" } else { "endpoint" };
-        command.typed(self.args, &["storage", "context", "kubeconfig", "timeout", place]);
+        command.typed(self.args, &["storage", "context", "kubeconfig", "timeout", "cluster", place]);
         let storage = if self.args.to.is_some() { "STORAGE" } else { &self.subject.name };
         command.flag("--storage", Some(storage));
         command.flag("--credentials-secret", is_new.then_some("NAME"));
         command.flag("--action", self.args.to.is_none().then_some("rotate"));
         command.flag("--key-expires", expires.as_ref());
-        if is_rotation && !others.is_empty() && self.args.cluster.is_empty() {
-            for (_, name) in rolled {
-                command.flag("--cluster", Some(name));
-            }
+
+        let clusters: Vec<&String> = if is_rotation && !others.is_empty() {
+            rolled.into_iter().map(|(_, name)| name).collect()
+        } else if self.args.to.is_none() && !self.args.cluster.is_empty() {
+            self.args.cluster.iter().chain(&self.subject.added).collect()
+        } else {
+            self.args.cluster.iter().collect()
+        };
+        for name in clusters {
+            command.flag("--cluster", Some(name));
         }
         Some(command.line())
     }

@@ -1,8 +1,10 @@
 //! What a new key has to reach: every storage on the same endpoint with the same Secret, in every cluster that Git has, binlogs
 //! included; or a storage that is to come. Must never leave out a folder that backups use.
 
-use std::path::Path;
+use std::collections::BTreeMap;
 
+use super::inventory::Inventory;
+use super::sharing::{self, SecretRef};
 use crate::cli::KeyArgs;
 use crate::commands::files::certificates;
 use crate::commands::known::Known;
@@ -12,7 +14,7 @@ use crate::model::cluster::Cluster;
 use crate::model::name::nearest;
 use crate::model::place::Endpoint;
 use crate::model::shell::quoted;
-use crate::model::target::{DEFAULT_REGION, Target};
+use crate::model::target::{DEFAULT_REGION, S3Target, Target};
 use crate::model::target_entry::WrittenAs;
 use crate::plan::endpoint_of;
 use crate::recovery::{one_cluster, storages_in_use};
@@ -31,6 +33,12 @@ pub(super) struct Subject {
     pub(super) shown: Vec<String>,
     /// The folders that cannot be read, which may have more clusters, and why.
     pub(super) unread: Vec<String>,
+    /// Host and port of the server as Git names it.
+    pub(super) endpoint: String,
+    /// The clusters that were not selected, but get the key through a shared Secret.
+    pub(super) added: Vec<String>,
+    /// The Secrets that must not get the key, with the reason.
+    pub(super) conflicts: BTreeMap<SecretRef, String>,
 }
 
 impl Subject {
@@ -41,6 +49,46 @@ impl Subject {
         })
     }
 
+    /// Adds the storages that share a Secret with the selected ones. If one is on another server, the Secret has a conflict.
+    fn add_sharing_storages(&mut self, inventory: &Inventory) -> Result<(), Failure> {
+        let selected = self.clusters.clone();
+        let mut positions: BTreeMap<_, _> = selected.iter().map(|(cluster, _)| &cluster.id).zip(0..).collect();
+
+        for group in sharing::find_groups(inventory, &selected) {
+            let (local, foreign): (Vec<_>, Vec<_>) =
+                group.into_iter().partition(|reader| reader.storage.endpoint() == self.endpoint);
+            let conflict = foreign.first().map(|reader| {
+                format!(
+                    "storage `{}` of {} would get the key too, but it is on {}, where the key was not tested: give it a Secret of its own",
+                    reader.storage.name,
+                    inventory.known.shown(&reader.cluster.id),
+                    reader.storage.endpoint()
+                )
+            });
+
+            for reader in local {
+                self.conflicts.extend(conflict.clone().map(|reason| (reader.secret, reason)));
+
+                let position = *positions.entry(&reader.cluster.id).or_insert(self.clusters.len());
+                if position == self.clusters.len() {
+                    let shown = inventory.known.shown(&reader.cluster.id);
+                    self.added.push(shown.clone());
+                    self.shown.push(shown);
+                    self.clusters.push((reader.cluster.clone(), Vec::new()));
+                }
+
+                let (_, storages) = &mut self.clusters[position];
+                if !storages.contains(reader.storage) {
+                    storages.push(reader.storage.clone());
+                    for place in places(reader.storage, &reader.cluster.backup)? {
+                        self.add(place);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Adds a place, once.
     fn add(&mut self, place: Place) {
         if !self.places.contains(&place) {
@@ -49,23 +97,26 @@ impl Subject {
     }
 }
 
-/// Returns what the flags mean.
+/// Returns the subject that the flags select, and the repository unless the flags describe the storage themselves.
 ///
 /// # Errors
 /// Refuses an unknown storage, and one without keys.
-pub(super) fn find(args: &KeyArgs) -> anyhow::Result<Subject> {
-    let mut subject = if let (Some(name), Some(bucket), Some(endpoint)) = (&args.to, &args.bucket, &args.endpoint) {
+pub(super) fn find(args: &KeyArgs) -> anyhow::Result<(Subject, Option<Inventory>)> {
+    let (mut subject, inventory) = if let (Some(name), Some(bucket), Some(endpoint)) =
+        (&args.to, &args.bucket, &args.endpoint)
+    {
         let path = args.prefix.as_ref().map_or_else(|| bucket.clone(), |prefix| format!("{bucket}/{prefix}"));
         let url = format!("{}/{path}", endpoint.trim_end_matches('/'));
         let place = Place::parse(&url, args.region.as_deref().unwrap_or(DEFAULT_REGION), Trust::Machine)?;
-        Subject { name: name.clone(), places: vec![place], ..Subject::default() }
+        (Subject { name: name.clone(), places: vec![place], ..Subject::default() }, None)
     } else {
-        let known = Known::read(&args.repo, args.base.as_deref())?;
-        let subject = args.to.as_ref().map_or_else(|| of_storage(args, &known), |to| of_target(args, &known, to))?;
-        let unread =
-            known.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
-        Subject { unread: unread.collect(), ..subject }
+        let inventory = Inventory::read(args)?;
+        let known = &inventory.known;
+        let mut subject = args.to.as_ref().map_or_else(|| of_storage(args, known), |to| of_target(args, known, to))?;
+        subject.add_sharing_storages(&inventory)?;
+        (Subject { unread: inventory.unread.clone(), ..subject }, Some(inventory))
     };
+
     let pem = certificates(args.ca_file.as_deref())?;
     let endpoint = args.endpoint.as_deref().map(Endpoint::parse).transpose();
     let endpoint =
@@ -83,7 +134,7 @@ pub(super) fn find(args: &KeyArgs) -> anyhow::Result<Subject> {
             return Err(refused(fact).hint("--ca-file FILE").into());
         }
     }
-    Ok(subject)
+    Ok((subject, inventory))
 }
 
 /// Returns the clusters that flags name, or all.
@@ -114,9 +165,9 @@ fn of_storage(args: &KeyArgs, known: &Known) -> Result<Subject, Failure> {
         let fact = format!("storage `{name}` of `{one}` is on another endpoint than that of `{other}`");
         return Err(refused(fact).hint(format!("--cluster {}", quoted(&one))));
     }
-    let mut subject = Subject { name, ..Subject::default() };
+    let mut subject = Subject { name, endpoint: endpoint.unwrap_or_default(), ..Subject::default() };
     for cluster in clusters {
-        let storages = with_the_key(&cluster.backup, &subject.name, endpoint.as_deref().unwrap_or_default());
+        let storages = with_the_key(&cluster.backup, &subject.name, &subject.endpoint);
         for storage in &storages {
             for place in places(storage, &cluster.backup)? {
                 subject.add(place);
@@ -143,7 +194,7 @@ fn with_the_key(backup: &Backup, name: &str, endpoint: &str) -> Vec<Storage> {
 }
 
 /// Returns the places of a storage: the collector of binlogs ignores `s3.prefix` (docs/operator.md 12.1).
-fn places(storage: &Storage, backup: &Backup) -> Result<Vec<Place>, Failure> {
+pub(super) fn places(storage: &Storage, backup: &Backup) -> Result<Vec<Place>, Failure> {
     let mut places = vec![place(storage)?];
     if backup.pitr.storage.as_ref() == Some(&storage.name) && storage.text("prefix").is_some() {
         let mut without = storage.clone();
@@ -154,13 +205,20 @@ fn places(storage: &Storage, backup: &Backup) -> Result<Vec<Place>, Failure> {
 }
 
 /// Returns the place of a storage.
-fn place(storage: &Storage) -> Result<Place, Failure> {
+pub(super) fn place(storage: &Storage) -> Result<Place, Failure> {
     Place::of(storage).map_err(|unasked| match unasked {
         Unasked::Kind(kind) => {
             refused(format!("storage `{}` is of type `{}`: only S3 has such keys", storage.name, kind.escape_debug()))
         }
         Unasked::Setting(why) => refused(format!("storage `{}`: {why}", storage.name)),
     })
+}
+
+/// Returns a folder of a target as a storage.
+pub(super) fn target_storage(name: &str, target: &S3Target, folder: &str) -> Storage {
+    let parts: Vec<&str> =
+        [&target.bucket, &target.prefix, folder].into_iter().filter(|part| !part.is_empty()).collect();
+    Storage { name: name.to_owned(), value: target.entry(&parts.join("/")) }
 }
 
 /// Returns what a target of `leeward.yaml` means.
@@ -174,8 +232,8 @@ fn of_target(args: &KeyArgs, known: &Known, to: &str) -> Result<Subject, Failure
         let Target::S3(target) = entry.target(to, WrittenAs::Fields)? else {
             return Err(refused(format!("target `{to}` is not on S3, so it has no key")).hint("--to NAME"));
         };
-        let path = Path::new(&target.bucket).join(&target.prefix).to_string_lossy().into_owned();
-        let storage = Storage { name: to.to_owned(), value: target.entry(path.trim_end_matches('/')) };
+        let storage = target_storage(to, &target, "");
+        subject.endpoint = storage.endpoint();
         subject.add(place(&storage)?);
         subject.shown.push(known.shown(&cluster.id));
         subject.clusters.push((cluster.clone(), vec![storage]));

@@ -1,57 +1,104 @@
-//! How the new key gets into each Secret that names the storage: as the team keeps it, which Git shows.
+//! Plans how the new key gets into each Secret: once for each source in Git, and once for each site otherwise.
 
-use std::collections::BTreeSet;
-use std::path::Path;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::cli::KeyArgs;
-use crate::git::Repository;
-use crate::kustomize::files::{Entry, Files};
+use super::Run;
+use super::inventory::Inventory;
+use super::sharing::SecretRef;
 use crate::model::backup::Storage;
-use crate::model::cluster::Cluster;
-use crate::model::path::RepoPath;
-use crate::publish::{Delivery, Request};
-use crate::survey::SecretSources;
+use crate::model::cluster::ClusterId;
+use crate::publish::{Delivery, KeptBy, KubeContext, Request};
+use crate::s3::Keys;
+use crate::survey::SecretLookup;
 
-/// Returns what a person types for each Secret, each once: clusters with the names of their Secrets.
-///
-/// # Errors
-/// Fails if Git cannot be read.
-pub(super) fn deliveries<'a>(
-    args: &KeyArgs,
-    wanted: impl IntoIterator<Item = (&'a Cluster, &'a str)>,
-) -> anyhow::Result<Vec<Delivery>> {
-    let repository = Repository::open(&args.repo)?;
-    let base = repository.base(args.base.as_deref())?;
-    let tree = repository.tree(&base.commit)?;
-    let paths = tree.walk()?;
-    let (certificate, sources) = (certificate(&tree, &paths)?, SecretSources::read(&tree, &paths)?);
-    let keys = args.credentials.canonicalize()?;
-    let keys = keys.to_string_lossy();
-    let context = if let [only] = args.context.as_slice() { Some(only.as_str()) } else { None };
-    let (mut deliveries, mut seen) = (Vec::new(), BTreeSet::new());
-    for (cluster, secret) in wanted {
-        let namespace = cluster.id.namespace.as_deref();
-        if !seen.insert((namespace, secret)) {
-            continue;
+impl Run<'_> {
+    /// Returns the commands or the advice for each Secret.
+    pub(super) fn plan_deliveries(&self, inventory: &Inventory, keys: &Keys) -> anyhow::Result<Vec<Delivery>> {
+        // The commands run in the top folder of the repository.
+        let key_file = self.args.credentials.canonicalize().unwrap_or_else(|_| self.args.credentials.clone());
+        let kubeconfig = self.args.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
+        let kubeconfig = kubeconfig.as_ref().map(|file| file.to_string_lossy());
+
+        let ids = self.subject.clusters.iter().map(|(cluster, _)| &cluster.id);
+        let unconfigured = ids.filter(|id| inventory.fleet.config().context(id).is_none());
+        let has_several_roots = unconfigured.map(|id| &id.root).collect::<BTreeSet<_>>().len() > 1;
+
+        let mut deliveries = Vec::new();
+        for (cluster, secret) in self.subject.secrets() {
+            let id = &cluster.id;
+            let mut others = cluster.backup.storages.values().filter_map(Storage::credentials_secret);
+            let like = others.find_map(|name| match inventory.sources.find(id, name) {
+                SecretLookup::Found(source) => Some(source),
+                SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
+            });
+
+            let request = Request {
+                root: &id.root,
+                namespace: id.namespace.as_deref(),
+                secret,
+                keys: &key_file.to_string_lossy(),
+                has_token: keys.token.is_some(),
+                context: self.choose_context(inventory, id, has_several_roots),
+                kubeconfig: kubeconfig.as_deref(),
+                sealing: &inventory.sources.find_sealing(id),
+                like: like.as_deref(),
+                exists: &|file| inventory.paths.contains(file.as_str()),
+            };
+            let mut delivery = request.delivery(&inventory.sources.find(id, secret));
+
+            if let Some(conflict) =
+                self.subject.conflicts.get(&SecretRef { cluster: id.clone(), name: secret.to_owned() })
+            {
+                delivery.withhold(conflict.clone());
+            }
+            if has_several_roots && request.context == KubeContext::Current && delivery.kept_by == KeptBy::Cluster {
+                delivery.note.get_or_insert_with(|| format!("run this in the context of {}", id.root));
+            }
+            deliveries.push(delivery);
         }
-        let source = |name: &str| sources.of(&cluster.id.root, (namespace, name));
-        let like = cluster.backup.storages.values().filter_map(Storage::credentials_secret).find_map(source);
-        let certificate = certificate.as_ref();
-        let request = Request { namespace, secret, keys: &keys, context, certificate, like };
-        deliveries.push(request.delivery(source(secret)));
+
+        withhold_competing_seals(&mut deliveries);
+
+        let mut seen = BTreeSet::new();
+        deliveries.retain(|delivery| seen.insert((delivery.shown(), delivery.commands.clone())));
+        Ok(deliveries)
     }
-    Ok(deliveries)
+
+    /// Returns the context for a cluster's commands. `has_several_roots` counts the roots without a configured context.
+    fn choose_context<'a>(
+        &'a self,
+        inventory: &'a Inventory,
+        id: &ClusterId,
+        has_several_roots: bool,
+    ) -> KubeContext<'a> {
+        let config = inventory.fleet.config();
+        match self.live.found.get(id).map(Vec::as_slice).unwrap_or_default() {
+            _ if inventory.count_deployments(id) > 1 => return KubeContext::Unknown,
+            [live] => return live.client.context().map_or(KubeContext::Current, KubeContext::Named),
+            [] if !self.live.mismatched.contains(id) => {}
+            _ => return KubeContext::Unknown,
+        }
+
+        match (config.context(id), self.args.context.as_slice()) {
+            (Some(configured), _) => KubeContext::Named(configured),
+            _ if inventory.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
+            (None, []) => KubeContext::Current,
+            (None, [only]) if !has_several_roots => KubeContext::Named(only),
+            (None, _) => KubeContext::Unknown,
+        }
+    }
 }
 
-/// Returns the certificate of Sealed Secrets, if the tree has one file that can be it.
-fn certificate(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Option<RepoPath>> {
-    let mut found = Vec::new();
-    for (path, _) in paths.iter().filter(|(path, _)| path.contains("seal")) {
-        let is_named =
-            Path::new(path).extension().is_some_and(|end| ["pem", "crt", "cert"].iter().any(|one| end == *one));
-        if is_named && files.read(path)?.starts_with(b"-----BEGIN CERTIFICATE") {
-            found.push(RepoPath::parse(path)?);
-        }
+/// Withholds commands that would seal one Secret of one file in different ways: only the last site could decrypt it.
+fn withhold_competing_seals(deliveries: &mut [Delivery]) {
+    let mut by_file: BTreeMap<_, Vec<&mut Delivery>> = BTreeMap::new();
+    for delivery in deliveries.iter_mut().filter(|delivery| delivery.kept_by == KeptBy::SealedSecrets) {
+        by_file.entry((delivery.file.clone(), delivery.secret.clone())).or_default().push(delivery);
     }
-    Ok(if found.len() == 1 { found.pop() } else { None })
+
+    let competing = by_file.into_values().filter(|group| group.iter().any(|one| one.commands != group[0].commands));
+    for delivery in competing.flatten() {
+        delivery
+            .withhold("several sites or namespaces deploy this file: seal it so that all can decrypt it".to_owned());
+    }
 }

@@ -1,0 +1,82 @@
+//! Finds the certificate and the controller of Sealed Secrets for a site. Each controller has its own key.
+
+use std::collections::BTreeMap;
+
+use super::manifests::Role;
+use super::{Candidate, SecretSources, SecretTree, only};
+use crate::kustomize::files::Entry;
+use crate::model::cluster::ClusterId;
+use crate::model::path::RepoPath;
+
+/// The words of a certificate's file name. Any other word may name a site.
+const GENERIC_WORDS: [&str; 11] =
+    ["cert", "controller", "crt", "key", "kubeseal", "pem", "pub", "public", "sealed", "secret", "secrets"];
+
+/// The Sealed Secrets installation of a site, as far as Git shows it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Sealing {
+    pub certificate: Option<RepoPath>,
+    pub controller: Option<SealingController>,
+}
+
+/// The Service from which `kubeseal` fetches the certificate.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SealingController {
+    pub namespace: String,
+    pub name: String,
+}
+
+impl SecretSources {
+    /// Finds the Sealed Secrets installation of a cluster's site.
+    pub fn find_sealing(&self, cluster: &ClusterId) -> Sealing {
+        // A folder sorts after its parents, so the search starts with the nearest one.
+        let nearest =
+            self.certificates.iter().rev().find(|(folder, _)| self.sites.is_exclusive_folder(cluster, folder));
+        let certificate = match nearest.map(|(_, files)| files.as_slice()) {
+            Some([file]) if has_generic_name(file) => Some(file.clone()),
+            _ => None,
+        };
+
+        let releases = self.find_on_site(cluster, &Role::SealingController);
+        Sealing { certificate, controller: only(&releases).and_then(read_controller) }
+    }
+}
+
+/// Returns the files that may be sealing certificates, by folder.
+pub(super) fn find_certificates(tree: &SecretTree<'_>) -> anyhow::Result<BTreeMap<RepoPath, Vec<RepoPath>>> {
+    let mut found: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for (path, entry) in tree.paths {
+        let has_extension = matches!(path.rsplit('.').next(), Some("pem" | "crt" | "cert"));
+        let is_candidate = has_extension && path.contains("seal") && matches!(entry, Entry::File { .. });
+
+        if is_candidate && tree.files.read(path)?.starts_with(b"-----BEGIN CERTIFICATE") {
+            let file = RepoPath::parse(path)?;
+            found.entry(file.parent()).or_default().push(file);
+        }
+    }
+    Ok(found)
+}
+
+fn has_generic_name(file: &RepoPath) -> bool {
+    file.name().split(['-', '_', '.']).all(|word| word.is_empty() || GENERIC_WORDS.contains(&word))
+}
+
+/// Returns the Service that the chart of a Flux `HelmRelease` creates.
+fn read_controller(candidate: Candidate<'_>) -> Option<SealingController> {
+    let object = candidate.object;
+    let target = object.text("/spec/targetNamespace");
+    let release = match (object.text("/spec/releaseName"), target) {
+        (Some(name), _) => name.to_owned(),
+        (None, Some(target)) => format!("{target}-{}", object.id.name),
+        (None, None) => object.id.name.clone(),
+    };
+
+    let chart = object.text("/spec/values/nameOverride").unwrap_or("sealed-secrets");
+    let name = match object.text("/spec/values/fullnameOverride") {
+        Some(name) => name.to_owned(),
+        None if object.value["spec"].get("valuesFrom").is_some() => return None,
+        None if release.contains(chart) => release,
+        None => format!("{release}-{chart}"),
+    };
+    Some(SealingController { namespace: target.or(candidate.namespace())?.to_owned(), name })
+}

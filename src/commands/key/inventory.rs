@@ -1,0 +1,72 @@
+//! The facts that `key` needs from Git: the clusters, their sites and the sources of their Secrets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::build::Choice;
+use crate::cli::{BuilderArgs, KeyArgs};
+use crate::commands::builder::{builder, built};
+use crate::commands::known::Known;
+use crate::fleet::Fleet;
+use crate::git::Repository;
+use crate::model::cluster::ClusterId;
+use crate::model::path::RepoPath;
+use crate::recovery::{config_in, load_fleet};
+use crate::survey::{Root, SecretSources, SecretTree, SurveyedTree};
+
+/// The findings about folders whose clusters discovery does not return.
+const SKIPPED_FOLDERS: [&str; 2] = ["kustomization-unreadable", "root-left-out"];
+
+pub(super) struct Inventory {
+    pub(super) known: Known,
+    pub(super) fleet: Fleet,
+    pub(super) sources: SecretSources,
+    /// A message for each folder that may hold more clusters.
+    pub(super) unread: Vec<String>,
+    /// Every file of the repository.
+    pub(super) paths: BTreeSet<String>,
+    roots: BTreeMap<RepoPath, Root>,
+}
+
+impl Inventory {
+    pub(super) fn read(args: &KeyArgs) -> anyhow::Result<Self> {
+        let known = Known::read(&args.repo, args.base.as_deref())?;
+        let repository = Repository::open(&args.repo)?;
+        let tree = repository.tree(&repository.base(args.base.as_deref())?.commit)?;
+        let paths = tree.walk()?;
+        let surveyed = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let deployed = surveyed.deployed()?;
+
+        let broken =
+            known.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
+        let skipped = surveyed.survey()?.findings.into_iter().filter(|finding| SKIPPED_FOLDERS.contains(&finding.id));
+        let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.fact)).collect();
+
+        let config = config_in(&tree)?.unwrap_or_default();
+        let ids = known.clusters.iter().map(|cluster| &cluster.id);
+        let contexts = ids.filter_map(|id| Some((id.clone(), config.context(id)?.to_owned()))).collect();
+
+        let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: 60 });
+        let build = |root: &Root| {
+            let applied = built(&tree, root, &builder).ok()?.applied(root);
+            Some(applied.objects.into_iter().map(|built| built.object).collect())
+        };
+        let sources = SecretSources::read(&SecretTree {
+            files: &tree,
+            paths: &paths,
+            roots: &deployed,
+            clusters: &known.clusters,
+            contexts: &contexts,
+            build: &build,
+        })?;
+
+        let roots: BTreeMap<_, _> = deployed.into_iter().map(|root| (root.path.clone(), root)).collect();
+        let fleet = load_fleet(&tree, &builder, config)?;
+        let paths = paths.iter().map(|(path, _)| path.clone()).collect();
+        Ok(Self { known, fleet, sources, unread, paths, roots })
+    }
+
+    /// Returns how many live clusters a cluster of Git stands for: several sites can deploy one folder.
+    pub(super) fn count_deployments(&self, cluster: &ClusterId) -> usize {
+        self.roots.get(&cluster.root).map_or(1, |root| 1 + root.other_owners.len())
+    }
+}

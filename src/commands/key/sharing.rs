@@ -1,0 +1,93 @@
+//! Finds every storage that gets the new key because it shares a Secret, or the Secret's source, with a selected one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::inventory::Inventory;
+use crate::model::backup::Storage;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::publish::storage_id;
+use crate::survey::SecretLookup;
+
+/// A Secret as one cluster reads it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct SecretRef {
+    pub(super) cluster: ClusterId,
+    pub(super) name: String,
+}
+
+/// A storage that reads a Secret.
+pub(super) struct Reader<'a> {
+    pub(super) cluster: &'a Cluster,
+    pub(super) storage: &'a Storage,
+    pub(super) secret: SecretRef,
+    /// Identifies the Secret's source, if Git shows it.
+    source: Option<String>,
+}
+
+/// Returns groups of storages that always have the same key. Each group has at least one of the selected storages.
+pub(super) fn find_groups<'a>(
+    inventory: &'a Inventory,
+    selected: &'a [(Cluster, Vec<Storage>)],
+) -> Vec<Vec<Reader<'a>>> {
+    let mut readers = Vec::new();
+    for (cluster, storages) in selected {
+        readers.extend(storages.iter().filter_map(|storage| Reader::new(inventory, cluster, storage)));
+    }
+    let selected_count = readers.len();
+    for cluster in &inventory.known.clusters {
+        readers.extend(cluster.backup.storages.values().filter_map(|storage| Reader::new(inventory, cluster, storage)));
+    }
+
+    let mut by_source: BTreeMap<String, Vec<usize>> = BTreeMap::new();
+    let mut by_name: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
+    for (index, reader) in readers.iter().enumerate() {
+        by_name.entry(reader.qualified_name()).or_default().insert(index);
+        if let Some(source) = &reader.source {
+            by_source.entry(source.clone()).or_default().push(index);
+        }
+    }
+
+    let mut remaining: BTreeMap<usize, Reader<'_>> = readers.into_iter().enumerate().collect();
+    let mut groups = Vec::new();
+    for start in 0..selected_count {
+        let mut group = Vec::new();
+        let mut pending = vec![start];
+        while let Some(index) = pending.pop() {
+            let Some(reader) = remaining.remove(&index) else { continue };
+            pending.extend(reader.source.as_ref().and_then(|source| by_source.remove(source)).unwrap_or_default());
+
+            let is_linked = |other: &usize| remaining.get(other).is_none_or(|other| reader.may_share(other, inventory));
+            pending.extend(by_name.entry(reader.qualified_name()).or_default().extract_if(.., is_linked));
+            group.push(reader);
+        }
+        groups.extend((!group.is_empty()).then_some(group));
+    }
+    groups
+}
+
+impl<'a> Reader<'a> {
+    fn new(inventory: &Inventory, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
+        let name = storage.credentials_secret().filter(|_| storage.kind() == "s3")?;
+        let source = match inventory.sources.find(&cluster.id, name) {
+            SecretLookup::Found(source) => Some(storage_id(&source)),
+            SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
+        };
+
+        Some(Self {
+            cluster,
+            storage,
+            secret: SecretRef { cluster: cluster.id.clone(), name: name.to_owned() },
+            source,
+        })
+    }
+
+    fn qualified_name(&self) -> String {
+        format!("{}/{}", self.cluster.id.namespace.as_deref().unwrap_or_default(), self.secret.name)
+    }
+
+    /// Returns whether two Secrets with the same namespace and name may be one object. Two known sources decide by themselves.
+    fn may_share(&self, other: &Self, inventory: &Inventory) -> bool {
+        (self.source.is_none() || other.source.is_none())
+            && inventory.sources.may_share_site(&self.cluster.id, &other.cluster.id)
+    }
+}
