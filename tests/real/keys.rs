@@ -209,6 +209,97 @@ pub(crate) fn a_refused_key_is_replaced_and_ends_once_no_secret_has_it(bed: &Bed
     assert!(!String::from_utf8_lossy(&objects).contains(&new));
 }
 
+pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(bed: &Bed) {
+    let cluster = bed.kubernetes();
+    if !operator::defined(cluster, "revoking_spares_earlier_backups_copies_and_other_keys_of_the_user") {
+        return;
+    }
+    let namespace = "spared";
+    let scene = Scene::new(bed, "keys-spared");
+    let minio = &scene.minio;
+    let succeeds = |key: [&str; 2], words: &[&str]| {
+        minio.client(key[0], key[1]).unwrap().args(words).stdin(Stdio::null()).output().unwrap().status.success()
+    };
+
+    let child = ["child", "child-on-loopback"];
+    let earlier = "it/earlier/2025/db-full.md5";
+    let copy = "it/pxc-a/copies/spared/db/eu/old/db-full.md5";
+    minio.bucket("earlier").unwrap();
+    minio.user(OLD[0], OLD[1], "readwrite").unwrap();
+    minio
+        .mc(&["admin", "user", "svcacct", "add", "it", OLD[0], "--access-key", child[0], "--secret-key", child[1]])
+        .unwrap();
+    assert!(succeeds(OLD, &["pipe", earlier]) && succeeds(OLD, &["pipe", copy]));
+
+    let manifest = scene.cluster().to_string().replace(NAMESPACE, namespace);
+    let target =
+        |bucket| json!({"type": "s3", "endpoint": minio.endpoint(), "bucket": bucket, "credentialsSecret": "keys"});
+    let config = json!({"version": 1, "targets": {"dr": target("pxc-a"), "unused": target("never-created")}});
+    std::fs::write(scene.folder.join("cluster.yaml"), &manifest).unwrap();
+    std::fs::write(scene.folder.join("leeward.yaml"), config.to_string()).unwrap();
+    scene.git(&["add", "-A"]);
+    scene.git(&["-c", "user.name=bot", "-c", "user.email=bot@example.test", "commit", "-q", "-m", "targets"]);
+
+    // The cluster that made this Backup is gone, and the Secret is still needed to restore it.
+    let backup = json!({
+        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {"name": "earlier", "namespace": namespace}, "spec": {"pxcCluster": "gone", "storageName": "minio-a"},
+    });
+    let s3 = json!({"bucket": "earlier/2025", "endpointUrl": minio.endpoint(), "credentialsSecret": "keys", "region": "us-east-1"});
+    let status =
+        json!({"status": {"state": "Succeeded", "destination": "s3://earlier/2025/db-full", "s3": s3}}).to_string();
+    cluster.namespace(namespace).unwrap();
+    cluster.apply(&format!("{manifest}\n---\n{backup}")).unwrap();
+    cluster
+        .kubectl(&[
+            "patch",
+            "pxc-backup",
+            "earlier",
+            "-n",
+            namespace,
+            "--subresource=status",
+            "--type=merge",
+            "-p",
+            &status,
+        ])
+        .unwrap();
+
+    let kubeconfig = cluster.kubeconfig().display().to_string();
+    let expect = |flag: &str, code: i32, message: &str| {
+        let (actual, output) =
+            scene.key(bed.leeward(&scene.folder), "../new.env", &[flag, "--kubeconfig", &kubeconfig]);
+        assert!(actual == Some(code) && output.contains(message), "{output}");
+    };
+
+    // Without the cluster, leeward knows only the folders in Git.
+    let (code, output) = scene.key(bed.leeward(&scene.folder), "../new.env", &[]);
+    assert!(code == Some(0) && output.contains("the key may miss earlier folders"), "{output}");
+    let access_key = scene.made().pop_first().unwrap();
+    let secret_key = scene.secret("../new.env").unwrap();
+    let new = [access_key.as_str(), secret_key.as_str()];
+    assert!(succeeds(new, &["cat", copy]) && !succeeds(new, &["cat", earlier]));
+
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": namespace},
+        "stringData": {"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key},
+    });
+    cluster.apply(&secret.to_string()).unwrap();
+    let mut file = std::fs::OpenOptions::new().append(true).open(scene.beside("new.env")).unwrap();
+    writeln!(file, "OLD_ACCESS_KEY_ID={}", OLD[0]).unwrap();
+
+    expect("--revoke", 3, "is not known to work in `earlier/2025`");
+    expect("--read-secrets", 0, "added `earlier/2025` to the policy");
+    assert!(succeeds(new, &["cat", earlier]) && succeeds(new, &["cat", copy]));
+    assert!(!succeeds(new, &["pipe", "it/earlier/other/object"]));
+
+    expect("--revoke", 3, "1 of its access keys would stop with it");
+    assert!(succeeds(child, &["cat", earlier]) && succeeds(OLD, &["cat", earlier]));
+
+    minio.mc(&["admin", "user", "svcacct", "disable", "it", child[0]]).unwrap();
+    expect("--revoke", 0, "the whole user is disabled");
+    assert!(!succeeds(OLD, &["cat", earlier]) && succeeds(new, &["rm", earlier]));
+}
+
 /// What stands before a server and dies at a connection: before the server hears of it, or when it has answered.
 struct Dying {
     port: u16,

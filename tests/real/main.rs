@@ -67,6 +67,10 @@ const STORAGE: &[&str] = &["minio", "mc"];
 const STORES: &[&str] = &["mc"];
 /// A cluster, S3 servers, and what copies between them.
 const COPIED: &[&str] = &["etcd", "kube-apiserver", "kubectl", "minio", "mc", "versitygw", "rclone"];
+/// An API server and MinIO.
+const KEYS: &[&str] = &["etcd", "kube-apiserver", "kubectl", "minio", "mc"];
+/// The same with SOPS.
+const SOPS: &[&str] = &["etcd", "kube-apiserver", "kubectl", "minio", "mc", "sops", "age-keygen"];
 /// The same with Argo CD, and storages.
 const SYNCED: &[&str] = &[
     "etcd",
@@ -164,8 +168,10 @@ const TESTS: &[Test] = &[
     test!(COPIED, copied_sites::each_restore_reads_the_data_of_its_own_cluster),
     // First of those with the operator: its schedules take eight minutes.
     test!(STORY, story::the_operator_prunes_no_good_backup_too_many_at_any_stage),
-    test!(COPIED, keys::a_refused_key_is_replaced_and_ends_once_no_secret_has_it),
-    test!(COPIED, keys::a_server_that_dies_at_any_step_gets_one_key_in_the_end),
+    test!(KEYS, keys::a_refused_key_is_replaced_and_ends_once_no_secret_has_it),
+    test!(KEYS, keys::a_server_that_dies_at_any_step_gets_one_key_in_the_end),
+    test!(KEYS, keys::revoking_spares_earlier_backups_copies_and_other_keys_of_the_user),
+    test!(SOPS, published::sops_commands_change_only_the_key_in_the_file_of_each_site),
     test!(PUBLISHED, published::a_new_key_gets_into_each_secret_the_way_the_team_keeps_it),
     test!(STORY, faults::verify_comes_to_the_right_end_whatever_fails_and_a_rerun_to_a_good_one),
     test!(SYNCED, synced::argo_cd_brings_a_recovery_to_its_end_as_flux_does),

@@ -60,8 +60,8 @@ fn sealed_secrets(bed: &Bed, cluster: &Kubernetes) -> Result<(Process, String), 
 
 /// Types a line in a folder and returns what is said; the `PATH` has the programs of the testbed.
 fn typed(bed: &Bed, folder: &Path, line: &str) -> String {
-    let programs = ["kubectl", "sops", "age-keygen", "kubeseal"].map(|name| program::path(name).unwrap());
-    let folders = programs.iter().filter_map(|program| program.parent()).map(Path::to_owned);
+    let programs = ["kubectl", "sops", "age-keygen", "kubeseal"].map(program::path);
+    let folders = programs.iter().flatten().filter_map(|program| program.parent()).map(Path::to_owned);
     let path: Vec<PathBuf> = folders.chain(std::env::split_paths(&search_path())).collect();
     let mut shell = bed.tool("sh");
     shell.args(["-c", line]).current_dir(folder).env("KUBECONFIG", bed.kubernetes().kubeconfig());
@@ -76,7 +76,7 @@ fn files(bed: &Bed, endpoint: &str, recipient: &str, certificate: String) -> Tre
     let rule = json!({"path_regex": format!("{SOPS}/"), "encrypted_regex": "^(data|stringData)$", "age": recipient});
     let mut files = Tree::from([
         (".sops.yaml".to_owned(), json!({"creation_rules": [rule]}).to_string()),
-        ("sealed-secrets.pem".to_owned(), certificate),
+        (format!("{SEALED}/sealed-secrets.pem"), certificate),
     ]);
     for namespace in ALL {
         bed.kubernetes().namespace(namespace).unwrap();
@@ -121,7 +121,7 @@ pub(crate) fn a_new_key_gets_into_each_secret_the_way_the_team_keeps_it(bed: &Be
     repository.push(&files(bed, &minio.endpoint(), recipient, certificate), "three clusters").unwrap();
     for (namespace, into) in [
         (SOPS, format!("sops encrypt --filename-override {SOPS}/keys.yaml --output {SOPS}/keys.yaml")),
-        (SEALED, format!("kubeseal --format yaml --cert sealed-secrets.pem > {SEALED}/keys.yaml")),
+        (SEALED, format!("kubeseal --format yaml --cert {SEALED}/sealed-secrets.pem > {SEALED}/keys.yaml")),
         (HERE, "kubectl apply -f -".to_owned()),
     ] {
         let keys = "--from-literal=AWS_ACCESS_KEY_ID=old --from-literal=AWS_SECRET_ACCESS_KEY=old-secret";
@@ -160,4 +160,104 @@ pub(crate) fn a_new_key_gets_into_each_secret_the_way_the_team_keeps_it(bed: &Be
     shown += &repository.git(&["log", "-p", "--all"]).unwrap();
     let secret = value("AWS_SECRET_ACCESS_KEY");
     assert!(!shown.contains(secret) && !shown.contains(&STANDARD.encode(secret)), "a secret is shown");
+}
+
+/// A site whose Secret is encrypted in its own way, for its own recipient.
+struct SopsSite {
+    name: &'static str,
+    file: &'static str,
+    /// The decrypted file, as `sops` prints it in JSON.
+    content: Value,
+    encrypted_regex: &'static str,
+}
+
+fn list_sops_sites(access_key: &str, secret_key: &str) -> Vec<SopsSite> {
+    let plain = json!({"AWS_ACCESS_KEY_ID": access_key, "AWS_SECRET_ACCESS_KEY": secret_key});
+    let encoded =
+        json!({"AWS_ACCESS_KEY_ID": STANDARD.encode(access_key), "AWS_SECRET_ACCESS_KEY": STANDARD.encode(secret_key)});
+    let secret = |section: &str, values: &Value| json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys"}, section: values});
+
+    let mut labelled = secret("data", &encoded);
+    labelled["metadata"]["labels"] = json!({"team": "shop"});
+    labelled["data"]["other"] = "eA==".into();
+
+    vec![
+        SopsSite {
+            name: "bare",
+            file: "keys.yaml",
+            content: secret("data", &encoded),
+            encrypted_regex: "^(data|stringData)$",
+        },
+        SopsSite { name: "labelled", file: "keys.json", content: labelled, encrypted_regex: "^data$" },
+        SopsSite {
+            name: "strings",
+            file: "keys.yaml",
+            content: secret("stringData", &plain),
+            encrypted_regex: "^stringData$",
+        },
+        SopsSite { name: "generated", file: "keys.env", content: plain, encrypted_regex: "^AWS_" },
+    ]
+}
+
+pub(crate) fn sops_commands_change_only_the_key_in_the_file_of_each_site(bed: &Bed) {
+    let access_key = "0123456789";
+    let secret_key = "only/on+loopback=";
+    let minio = bed.minio("sops", Setup::default());
+    minio.bucket("backups").unwrap();
+    minio.user(access_key, secret_key, "readwrite").unwrap();
+
+    let top = bed.folder("sops-sites/repo");
+    let write = |path: &str, text: &str| std::fs::write(top.join(path), text).unwrap();
+    write("../new.env", &format!("AWS_ACCESS_KEY_ID={access_key}\nAWS_SECRET_ACCESS_KEY={secret_key}\n"));
+
+    for SopsSite { name, file, content, encrypted_regex } in list_sops_sites("old", "old-secret") {
+        let mut cluster = operator::sample("shop");
+        cluster["spec"]["backup"]["storages"] = json!({"minio": operator::storage(&minio.endpoint())});
+        cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] = format!("backups/{name}").into();
+        let sources = match file {
+            "keys.env" => {
+                "secretGenerator: [{name: keys, envs: [keys.env], options: {disableNameSuffixHash: true}}]".to_owned()
+            }
+            _ => format!("- {file}"),
+        };
+
+        typed(bed, &top, &format!("mkdir {name} && age-keygen -o ../{name}.age"));
+        write(&format!("{name}/cluster.yaml"), &cluster.to_string());
+        write(
+            &format!("{name}/kustomization.yaml"),
+            &format!("namespace: shop\nresources:\n- cluster.yaml\n{sources}\n"),
+        );
+        write(&format!("{name}/{file}"), &content.to_string());
+        let rules = format!("--age $(age-keygen -y ../{name}.age) --encrypted-regex '{encrypted_regex}'");
+        typed(bed, &top, &format!("sops encrypt {rules} --input-type json --in-place {name}/{file}"));
+    }
+
+    // This rule would encrypt `kind` and `metadata`, and for one site only.
+    typed(bed, &top, r#"echo "creation_rules: [{age: $(age-keygen -y ../strings.age)}]" > .sops.yaml"#);
+    typed(
+        bed,
+        &top,
+        "git init -qb main && git add -A && git -c user.name=bot -c user.email=bot@example.test commit -qm first",
+    );
+
+    let command = ["key", "--storage", "minio", "--credentials", "../new.env", "--format", "json"];
+    let output = bed.leeward(&top).args(command).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    let report: Value = serde_json::from_slice(&output.stdout).unwrap();
+
+    for SopsSite { name, file, content, .. } in list_sops_sites(access_key, secret_key) {
+        let delivery = report["deliveries"].as_array().unwrap().iter().find(|one| one["root"] == name).unwrap();
+        let private_key = format!("export SOPS_AGE_KEY_FILE=../{name}.age;");
+        for command in delivery["commands"].as_array().unwrap() {
+            let setup = if name == "bare" { "" } else { &private_key };
+            typed(bed, &top, &format!("{setup} {}", command.as_str().unwrap()));
+        }
+
+        let decrypted = typed(bed, &top, &format!("{private_key} sops decrypt --output-type json {name}/{file}"));
+        assert_eq!(serde_json::from_str::<Value>(&decrypted).unwrap(), content, "{delivery}");
+
+        let stored = typed(bed, &top, &format!("cat {name}/{file} && kubectl kustomize {name}"));
+        assert!(stored.contains("\nkind: Secret\n"), "{stored}");
+        assert!(!stored.contains(secret_key) && !stored.contains(&STANDARD.encode(secret_key)), "{name}");
+    }
 }
