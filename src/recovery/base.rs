@@ -25,7 +25,7 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::variable_in;
 use crate::redact;
-use crate::survey::{self, CreatedKustomization, IncidentFile, Root, Survey, SurveyedTree};
+use crate::survey::{self, CreatedKustomization, IncidentFile, Inventory, Root, Survey, SurveyedTree};
 
 /// Changed files: new bytes, or `None` for a file that goes. Collected from root to root; nothing is written.
 pub(super) type Changes = BTreeMap<RepoPath, Option<Vec<u8>>>;
@@ -90,6 +90,8 @@ pub(super) struct BaseState<'a> {
     pub findings: Vec<Finding>,
     /// Everything that a controller deploys from this repository, as far as its objects are in it, sorted by path.
     pub deployed: Vec<Root>,
+    /// The installations of each root, and the clusters outside all roots.
+    pub inventory: Inventory,
     /// Roots that Flux does not build, since a variable has no value.
     pub unset: Vec<(RepoPath, Finding)>,
     /// Roots that could not be read and that nobody named.
@@ -119,6 +121,7 @@ impl<'a> BaseState<'a> {
                 findings.extend(created.check_complete(&surveyed)?);
             }
         }
+        let inventory = surveyed.inventory(&roots)?;
         // It holds the text of every kustomization.
         drop(surveyed);
         let (incidents, strange) = found(&incidents, &roots)?;
@@ -140,6 +143,7 @@ impl<'a> BaseState<'a> {
             target: request.target.to.clone(),
             findings: findings.into_iter().chain(note).chain(strange).collect(),
             deployed,
+            inventory,
             unset: Vec::new(),
             broken: Vec::new(),
             created: Changes::new(),
@@ -265,7 +269,7 @@ impl<'a> BaseState<'a> {
 /// A root that was built and read.
 pub(super) struct ReadRoot {
     pub root: Root,
-    built: Built,
+    pub built: Built,
     pub clusters: Vec<Cluster>,
     /// The kustomization that a folder of plain manifests lacks.
     created: Changes,

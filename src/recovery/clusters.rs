@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::base::BaseState;
-use super::charts;
+use super::manual_change::{mention_unmanaged, refuse_unmanaged};
 use super::outage::{Outage, meant};
 use super::undecided::Question;
 use crate::failure::{Failure, refused};
@@ -30,13 +30,15 @@ pub(super) struct Selection {
     pub question: Option<Question>,
     /// Which clusters are left out, since their folders have no kustomization.
     pub findings: Vec<Finding>,
+    /// The clusters that `findings` name.
+    pub left_out: Vec<ClusterId>,
 }
 
 /// Selects the clusters of the run.
 pub(super) fn select(state: &BaseState) -> anyhow::Result<Selection> {
     if state.clusters.is_empty() {
         let fact = format!("no `PerconaXtraDBCluster` in any root of the base{}", unseen(state));
-        return Err(charts::refusal(state).unwrap_or_else(|| refused(fact).hint("--base REV")).into());
+        return Err(refuse_unmanaged(state, |_| true).unwrap_or_else(|| refused(fact).hint("--base REV")).into());
     }
     let flags = &state.request.selection;
     let (named, mut clusters) = match named(state)? {
@@ -47,6 +49,7 @@ pub(super) fn select(state: &BaseState) -> anyhow::Result<Selection> {
         let excluded = one(state, text)?;
         clusters.retain(|cluster| cluster.id != excluded.id);
     }
+    let with_unmanaged = |failure| mention_unmanaged(state, failure);
     let none_left = || refused("no cluster is left").hint("leave out --exclude");
     if clusters.is_empty() {
         return Err(none_left().into());
@@ -54,7 +57,7 @@ pub(super) fn select(state: &BaseState) -> anyhow::Result<Selection> {
     let (outage, question) = match flags.storage.as_ref().map(|name| meant(state, name)) {
         // A guard says which of the named clusters lack this storage.
         Some(storage) if named => (Outage { storage, endpoint: None }, None),
-        Some(storage) => (Outage::named(state, &storage)?, None),
+        Some(storage) => (Outage::named(state, &storage).map_err(with_unmanaged)?, None),
         None => Outage::find(state, &clusters)?,
     };
     let choice = |cluster: &&Cluster| {
@@ -65,20 +68,26 @@ pub(super) fn select(state: &BaseState) -> anyhow::Result<Selection> {
     let lacks = |choice: &Choice| state.lacks_kustomization(&choice.cluster.root);
     let is_left_to_none = named || chosen.iter().all(|choice| lacks(choice).is_some());
     let mut findings = Vec::new();
+    let mut left_out = Vec::new();
     for choice in &chosen {
         let Some(lack) = lacks(choice) else { continue };
         if is_left_to_none {
             let base = &state.base.name;
-            return Err(anyhow::Error::from(lack).context(format!("failed to read the clusters of {base}")));
+            return Err(
+                anyhow::Error::from(with_unmanaged(lack)).context(format!("failed to read the clusters of {base}"))
+            );
         }
         let fact = format!("`{}` is left out: {}", choice.cluster, lack.fact);
+        left_out.push(choice.cluster.clone());
         findings.push(Finding { hint: lack.hint, ..Finding::warn("cluster-left-out", fact) });
     }
     chosen.retain(|choice| lacks(choice).is_none());
     match chosen.as_slice() {
-        [] if flags.exclude.is_empty() => Err(refused(format!("no cluster backs up to `{}`", outage.storage)).into()),
+        [] if flags.exclude.is_empty() => {
+            Err(with_unmanaged(refused(format!("no cluster backs up to `{}`", outage.storage))).into())
+        }
         [] => Err(none_left().into()),
-        _ => Ok(Selection { chosen, question, findings }),
+        _ => Ok(Selection { chosen, question, findings, left_out }),
     }
 }
 
@@ -117,12 +126,15 @@ fn one<'a>(state: &'a BaseState, text: &str) -> Result<&'a Cluster, Failure> {
     if state.clusters.iter().any(|cluster| cluster.id.is_named(text)) {
         return found;
     }
+    if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.is_named(text)) {
+        return Err(refusal);
+    }
     if let Some(broken) = state.broken_with(text) {
         let failure = broken.failure();
         let fact = format!("cluster `{}` cannot be read: {}", text.escape_debug(), failure.fact);
         return Err(Failure { fact, ..failure });
     }
-    found.map_err(|failure| Failure { fact: failure.fact + &unseen(state), ..failure })
+    found.map_err(|failure| mention_unmanaged(state, Failure { fact: failure.fact + &unseen(state), ..failure }))
 }
 
 /// Returns the one cluster that a text names, else the only one there is.

@@ -36,7 +36,7 @@ impl BaseState<'_> {
     }
 
     /// Says which roots are left out. It is a warning if the files of a root name the failed storage.
-    pub(super) fn left_out(&self, chosen: &[Choice]) -> Vec<Finding> {
+    pub(super) fn left_out(&self, broken: &[Broken], chosen: &[Choice]) -> Vec<Finding> {
         let mut words: Vec<String> = chosen.iter().map(|choice| choice.storage.clone()).collect();
         let clusters = chosen.iter().filter_map(|choice| {
             self.cluster(&choice.cluster)?.backup.storages.get(&choice.storage)?.text("endpointUrl").map(str::to_owned)
@@ -56,7 +56,7 @@ impl BaseState<'_> {
             };
             Finding { hint, ..finding }
         };
-        self.broken.iter().map(finding).collect()
+        broken.iter().map(finding).collect()
     }
 
     /// Returns whether a file that a root reads has one of some words in it.

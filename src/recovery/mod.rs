@@ -7,7 +7,6 @@ mod backup_proof;
 mod base;
 mod bounds;
 mod branches;
-mod charts;
 mod cleanup;
 mod clusters;
 mod config;
@@ -18,8 +17,12 @@ mod direct;
 mod failed_storages;
 mod fleet;
 mod incident;
+mod installations;
+mod instances;
+mod left_behind;
 mod left_out;
 mod live;
+mod manual_change;
 mod neighbours;
 mod outage;
 mod overriding_field;
@@ -131,7 +134,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let tree = repository.tree(&base.commit)?;
     let builder = request.builder.twin();
     let mut state = BaseState::read(repository, (&base, &tree), (request, &builder))?;
-    let Selection { chosen, question, findings: unselected } = clusters::select(&state)?;
+    let Selection { chosen, question, findings: unselected, left_out } = clusters::select(&state)?;
     let target = destination::find(&state, &chosen);
     let questions: Vec<Question> = question.into_iter().chain(target.as_ref().err().cloned()).collect();
     if !questions.is_empty() {
@@ -147,6 +150,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     live.count_by_storage(&mut subjects, found.stage)?;
     let unread = unread(request, &subjects);
     let mut plan = plan::plan(&asked(request, &found)?, subjects, &state.clusters_except(&ids));
+    installations::check_installations(&state, &mut plan)?;
     let (mut neighbours, mut proven) = (Neighbours::default(), None);
     if !plan.is_refused() {
         neighbours::refuse_applied(&state, &plan)?;
@@ -164,7 +168,8 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
         proven = Some(result);
     }
     let mut findings = state.findings.clone();
-    findings.extend(state.left_out(&chosen));
+    findings.extend(state.left_out(&state.broken, &chosen));
+    findings.extend(left_behind::find_left_behind(&state, &chosen, &left_out, &plan)?);
     findings.extend(unselected);
     findings.extend(neighbours.findings.iter().cloned());
     findings.extend(found.findings);

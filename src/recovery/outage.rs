@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::base::BaseState;
 use super::incident::{none_merged, target_action};
+use super::manual_change::mention_unmanaged;
 use super::undecided::Question;
 use crate::cli::IncidentArgs;
 use crate::failure::{Failure, refused, usage};
@@ -63,7 +64,10 @@ impl Outage {
         let outages: Vec<Self> = loads.iter().map(|(endpoint, load)| load.outage(endpoint)).collect();
         let Some(first) = outages.first() else {
             let name = clusters.first().map(|cluster| cluster.id.short()).unwrap_or_default();
-            return Err(refused(format!("`{name}` lists no storage: there are no backups to move")));
+            return Err(mention_unmanaged(
+                state,
+                refused(format!("`{name}` lists no storage: there are no backups to move")),
+            ));
         };
         let names: Vec<&str> = outages.iter().map(|outage| outage.storage.as_str()).collect();
         let shown =

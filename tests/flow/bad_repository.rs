@@ -56,21 +56,6 @@ fn refuses_a_tree_without_a_cluster() {
 }
 
 #[test]
-fn names_the_chart_that_makes_the_cluster() {
-    let world = World::empty();
-    world.write("apps/db/kustomization.yaml", "resources: [release.yaml]\n");
-    let release = "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: db}, spec: {chart: {spec: {chart: pxc-db}}}}\n";
-    world.write("apps/db/release.yaml", release);
-    world.commit("a chart");
-    world.refuses(
-        &FAILOVER,
-        3,
-        "error: the cluster comes from the Helm chart `pxc-db` in `apps/db/release.yaml`; leeward cannot change the values of a chart\n\
-         hint: add a storage and point `backup.schedule` at it in the chart's values: apps/db/release.yaml\n",
-    );
-}
-
-#[test]
 fn refuses_an_object_that_is_gone() {
     let world = World::gitops();
     let id = world.git(&["rev-parse", "HEAD:base/pxc/cluster.yaml"]);

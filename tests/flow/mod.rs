@@ -19,6 +19,7 @@ mod diagnose_next;
 pub(crate) mod diagnose_probe;
 pub(crate) mod diagnose_storages;
 mod direct;
+mod discovery;
 mod everyday_edits;
 mod examples;
 mod fleet;

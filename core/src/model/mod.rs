@@ -18,6 +18,7 @@ pub mod percent;
 pub mod place;
 pub mod probe;
 pub mod quantity;
+pub mod revision;
 pub mod shell;
 pub mod substitution;
 pub mod target;

@@ -22,6 +22,7 @@ mod resume;
 mod retention;
 mod rotate;
 mod schedule;
+mod site_shared;
 #[cfg(test)]
 mod tests;
 
@@ -34,6 +35,7 @@ pub(crate) use failover::POD_FIELDS;
 pub use failover::kept_target;
 pub use incident::{again, incident_id, open_incident};
 pub use request::{LeftStorage, Proof, Request, Returned, Scope, Subject};
+pub use site_shared::{Instance, check_instances, describe_instances};
 
 use cleanup::cleanup;
 use desired::Desired;

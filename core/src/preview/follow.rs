@@ -50,23 +50,13 @@ pub(super) fn following(controller: &RootController, root: &RepoPath, live: &Liv
         let finding = Finding::warn("owner-of-other-repository", fact);
         return Following::Elsewhere(hint.into_iter().fold(finding, Finding::hint));
     }
-    let Some(what) = origin.revision.other(merged) else { return Following::Yes(suspended) };
+    if !origin.revision.differs_from(merged.branch.as_deref(), merged.is_default) {
+        return Following::Yes(suspended);
+    }
+    let what = origin.revision.words();
     let branch = merged.branch.as_ref().map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
     let fact = format!("`{owner}` follows {what}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
     Following::Other(Finding::warn("owner-follows-other", fact))
-}
-
-impl Revision {
-    /// Returns what is followed, where that is not what merging moves.
-    fn other(&self, merged: &Merged) -> Option<String> {
-        let is_other = match (self, &merged.branch) {
-            (Self::Fixed(_), _) => true,
-            (Self::Default, _) => merged.is_default == Some(false),
-            (Self::Branch(name) | Self::Named(name), Some(branch)) => name != branch,
-            (Self::Branch(_) | Self::Named(_), None) => false,
-        };
-        is_other.then(|| self.words())
-    }
 }
 
 /// Says that a hydrator's manifests need a second merge.

@@ -23,6 +23,8 @@ pub struct FindingLine {
 
 /// Of more similar warnings than this, two are written.
 const MANY: usize = 6;
+/// Warnings that may each name a cluster without working backups.
+const NEVER_CUT: [&str; 3] = ["cluster-left-out", "kustomization-unreadable", "root-unbuildable"];
 /// The level of something that was not read; only short texts have it.
 const UNREAD: &str = "unread";
 
@@ -65,7 +67,7 @@ impl Page {
         }
         let all: Vec<_> = equal.into_iter().collect();
         for similar in all.chunk_by(|((_, id, _), _), ((_, other, _), _)| id == other) {
-            let is_cut = similar.len() > MANY && similar[0].0.0 > 0;
+            let is_cut = similar.len() > MANY && similar[0].0.0 > 0 && !NEVER_CUT.contains(&similar[0].0.1.as_str());
             let (shown, more) = similar.split_at(if is_cut { 2 } else { similar.len() });
             self.findings(shown.iter().map(|(_, same)| {
                 let names: Vec<&str> = same.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).collect();

@@ -10,6 +10,8 @@ pub struct Overview {
     pub clusters: usize,
     /// The storages that they back up to.
     pub storages: Vec<String>,
+    /// The clusters that leeward cannot change, each with its files.
+    pub unmanaged: Vec<String>,
     /// The keys that end soon.
     pub ending: Vec<String>,
     /// What could not be read.
@@ -30,6 +32,7 @@ pub fn overview(report: &Overview) -> String {
     let mut page = Page::default();
     if report.is_known {
         let clusters = match (report.clusters, report.storages.as_slice()) {
+            (0, _) if !report.unmanaged.is_empty() => String::new(),
             (0, _) => "No cluster was found.".to_owned(),
             (count, []) => format!("{}.", counted(count, "cluster has no backups", "clusters have no backups")),
             (count, storages) => {
@@ -39,6 +42,9 @@ pub fn overview(report: &Overview) -> String {
         page.sentence(&format!("No open incident. {clusters}"));
     }
     report.ending.iter().for_each(|fact| page.sentence(&format!("warning: {fact}")));
+    for cluster in &report.unmanaged {
+        page.sentence(&format!("leeward cannot change {cluster}."));
+    }
     for Unread { fact, hint } in &report.unread {
         page.sentence(&format!("not read: {fact}"));
         if let Some(hint) = hint {

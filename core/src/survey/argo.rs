@@ -5,9 +5,10 @@ use serde_json::Value;
 use super::deploy_source::DeploySource;
 use super::flux::{component_entries, indexed_entries, is_given, text_field};
 use super::owners::{DeployClaim, ManifestScope};
-use super::{Controller, Owner, Transform, TransformEffect, patch};
+use super::{Controller, Owner, Site, Transform, TransformEffect, patch};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
+use crate::model::revision::Revision;
 
 const GROUP: &str = "argoproj.io";
 /// Fields of `source.kustomize` that change how the build runs, not what it gives.
@@ -39,6 +40,9 @@ pub(super) fn claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             fixed_by: is_fixed.then(|| format!("{field}.directory")),
             narrowed_by: narrowed_by.map(|name| format!("{field}.directory.{name}")),
             components: component_entries(kustomize, &format!("{field}.kustomize")),
+            site: Site::default(),
+            revision: Some(Revision::of_target(source["targetRevision"].as_str())),
+            is_generated: false,
             owner: Owner {
                 controller: Controller::ArgoCd,
                 object: object.id.to_string(),
@@ -113,12 +117,14 @@ fn transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> {
     let prefix = format!("{field}.kustomize");
     let mut transforms: Vec<Transform> = indexed_entries(kustomize, &prefix, "patches")
         .into_iter()
+        .filter(|(_, entry)| !patch::is_unrelated_patch(entry))
         .map(|(field, entry)| Transform { field, effect: patch::patch_entry_effect(entry) })
         .collect();
     for (name, value) in kustomize.as_object().into_iter().flatten() {
         let effect = match name.as_str() {
             "namePrefix" | "nameSuffix" => TransformEffect::Names,
-            "patches" | "components" => continue,
+            // `images` and `replicas` change only workloads.
+            "patches" | "components" | "images" | "replicas" => continue,
             name if SETTINGS.split_whitespace().any(|setting| setting == name) => continue,
             _ => TransformEffect::Other,
         };
@@ -130,6 +136,9 @@ fn transforms(spec: &Value, field: &str, source: &Value) -> Vec<Transform> {
         transforms.push(Transform { field: format!("{field}.plugin"), effect: TransformEffect::Other });
     }
     for (field, entry) in indexed_entries(spec, "spec", "ignoreDifferences") {
+        if !patch::may_select_cluster(entry) {
+            continue;
+        }
         transforms.push(Transform { field, effect: patch::ignored_fields_effect(entry, Some(entry)) });
     }
     transforms

@@ -61,12 +61,16 @@ impl DeploySource {
 
     /// Takes the address of such an object when it is the one that is named.
     pub(super) fn learn(&mut self, object: &Object) {
+        if self.refers_to(object) {
+            self.repositories.extend(object.text("/spec/url").and_then(GitAddress::parse));
+        }
+    }
+
+    /// Returns whether this is a reference to a source object.
+    pub(super) fn refers_to(&self, object: &Object) -> bool {
         let is_here =
             self.namespace.is_none() || object.id.namespace.is_none() || self.namespace == object.id.namespace;
-        if is_here && self.kind == object.id.kind {
-            let url = object.text("/spec/url").filter(|_| self.name == object.id.name);
-            self.repositories.extend(url.and_then(GitAddress::parse));
-        }
+        is_here && self.kind == object.id.kind && self.name == object.id.name
     }
 
     /// Returns whether both get the same files, whatever they are called.

@@ -49,6 +49,28 @@ fn flatten(value: Value, into: &mut Vec<Value>) {
     }
 }
 
+/// Returns the elements of a list, or nothing for any other value.
+pub(super) fn items(value: &Value) -> &[Value] {
+    value.as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+/// Returns the strings in a list.
+pub(super) fn strings(value: &Value) -> impl Iterator<Item = &str> {
+    items(value).iter().filter_map(Value::as_str)
+}
+
+/// Merges mappings key by key. Any other value of `overlay` replaces that of `base`.
+pub(super) fn merge_values(base: &mut Value, overlay: &Value) {
+    match (base, overlay) {
+        (Value::Object(base), Value::Object(overlay)) => {
+            for (key, value) in overlay {
+                merge_values(base.entry(key).or_insert(Value::Null), value);
+            }
+        }
+        (base, _) => base.clone_from(overlay),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;

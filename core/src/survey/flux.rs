@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::deploy_source::DeploySource;
 use super::owners::{DeployClaim, ManifestScope};
-use super::{Controller, Owner, Transform, TransformEffect, patch};
+use super::{Controller, Owner, Site, Transform, TransformEffect, patch};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
@@ -38,6 +38,9 @@ pub(super) fn claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> {
         narrowed_by: None,
         components: component_entries(spec, "spec"),
         owner,
+        site: Site::default(),
+        revision: None,
+        is_generated: false,
     })
 }
 
@@ -73,19 +76,24 @@ fn transforms(spec: &Value) -> Vec<Transform> {
     let mut transforms = Vec::new();
     for name in PATCHES {
         for (field, entry) in indexed_entries(spec, "spec", name) {
+            if patch::is_unrelated_patch(entry) {
+                continue;
+            }
             let effect =
                 if name == PATCHES[2] { patch::patch_effect(entry, None) } else { patch::patch_entry_effect(entry) };
             transforms.push(Transform { field, effect });
         }
     }
     for (field, entry) in indexed_entries(spec, "spec", "ignore") {
+        if !patch::may_select_cluster(&entry["target"]) {
+            continue;
+        }
         transforms.push(Transform { field, effect: patch::ignored_fields_effect(entry, entry.get("target")) });
     }
     let whole = [
         ("namePrefix", TransformEffect::Names),
         ("nameSuffix", TransformEffect::Names),
         ("commonMetadata", TransformEffect::Other),
-        ("images", TransformEffect::Other),
     ];
     for (name, effect) in whole {
         if spec.get(name).is_some_and(is_given) {

@@ -18,6 +18,8 @@ pub(super) struct FolderKustomization {
     /// Its files; more than one is an error.
     pub(super) files: Vec<RepoPath>,
     pub(super) is_component: bool,
+    /// Whether it can modify the objects that it includes.
+    pub(super) has_transformers: bool,
     /// The files and folders that it includes.
     includes: Vec<RepoPath>,
 }
@@ -28,6 +30,8 @@ pub(super) struct IncludeGraph {
     pub(super) nodes: BTreeMap<RepoPath, FolderKustomization>,
     /// The folders whose kustomizations include a file or folder.
     parents: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
+    /// The files that kustomizations use as patches.
+    patches: BTreeSet<RepoPath>,
     /// Manifests and folders of kustomizations that cannot be read, and why.
     pub(super) broken: BTreeMap<RepoPath, Failure>,
 }
@@ -69,12 +73,23 @@ impl IncludeGraph {
         node.files.push(blob.path.clone());
         node.includes.extend(includes);
         match read {
-            Ok(kustomization) => node.is_component = kustomization.is_component(),
+            Ok(kustomization) => {
+                node.is_component = kustomization.is_component();
+                node.has_transformers = kustomization.has_transformers();
+                for patch in kustomization.patch_paths().flat_map(|path| folder.join(path)) {
+                    self.patches.insert(scan.real(patch)?);
+                }
+            }
             Err(failure) => {
                 self.broken.insert(folder, unreadable(&blob.path, failure));
             }
         }
         Ok(())
+    }
+
+    /// Returns whether a kustomization uses a file as a patch.
+    pub(super) fn is_patch(&self, file: &RepoPath) -> bool {
+        self.patches.contains(file)
     }
 
     /// Returns whether another kustomization includes this folder's.

@@ -48,6 +48,18 @@ impl Kustomization {
         self.field("kind").and_then(Value::as_str) == Some("Component")
     }
 
+    /// Returns whether it does more than include resources.
+    pub(super) fn has_transformers(&self) -> bool {
+        self.fields.keys().any(|key| !["apiVersion", "kind", "metadata", "resources", "bases"].contains(&key.as_str()))
+    }
+
+    /// Returns the entries that may be paths of patch files.
+    pub(super) fn patch_paths(&self) -> impl Iterator<Item = &str> {
+        let lists = ["patches", "patchesStrategicMerge", "patchesJson6902"].into_iter();
+        let entries = lists.filter_map(|name| self.field(name)?.as_array()).flatten();
+        entries.filter_map(|entry| entry.as_str().or(entry["path"].as_str()))
+    }
+
     /// Returns the entries that include manifests and other kustomizations.
     pub fn includes(&self) -> impl Iterator<Item = &str> {
         INCLUDES.iter().filter_map(|name| self.field(name)?.as_array()).flatten().filter_map(Value::as_str)

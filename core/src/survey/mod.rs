@@ -3,7 +3,9 @@
 //! Clusters are found from blobs that name the kind and followed upward through `resources`, `components` and `bases`
 //! (`graph`); Flux Kustomizations and Argo CD Applications of the same tree say which of those kustomizations are
 //! deployed, and whether they mean this repository (`flux`, `argo` → `deploy_source` → `owners`); `roots` puts both together. [`closure()`] is the way back down: every file
-//! a build of a root reads. Must never guess a path that a controller makes up at run time, and never build anything.
+//! a build of a root reads. Must never guess a path that a controller makes up at run time.
+//!
+//! `hierarchy` renders the controllers' objects for each site. `unmanaged` and `helm` find the clusters outside all roots.
 
 use memchr::memmem;
 
@@ -11,25 +13,33 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 
+mod application_set;
 pub(crate) mod argo;
 mod closure;
+mod config_objects;
 mod created;
 mod deploy_source;
 mod documents;
 mod flux;
 mod graph;
+mod helm;
+mod hierarchy;
 mod incident;
+mod inventory;
 pub mod kustomization;
 mod manifest_file;
 mod owners;
 mod patch;
 mod plain;
+mod rendering;
 mod resolve;
 mod root;
 mod roots;
 mod scan;
 mod secret;
+mod site;
 mod source_ignore;
+mod unmanaged;
 mod variables;
 
 #[cfg(test)]
@@ -38,10 +48,13 @@ mod tests;
 pub use closure::closure;
 pub use created::CreatedKustomization;
 pub use incident::{IncidentFile, incidents};
+pub use inventory::{Installation, Inventory};
 pub use resolve::{PathKind, Resolved, read, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use roots::SurveyedTree;
 pub use secret::{Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree};
+pub use site::Site;
+pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 
 /// What a tree holds for leeward.
 #[derive(Debug, Clone, PartialEq)]

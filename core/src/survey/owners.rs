@@ -8,15 +8,17 @@ use memchr::memmem;
 use super::closure::closure;
 use super::deploy_source::{Belonging, DeploySource, ThisRepository};
 use super::graph::IncludeGraph;
+use super::hierarchy::{self, FileObject, WrittenOwners};
 use super::resolve::{PathKind, read, resolve};
 use super::scan::{TreeScan, names_owner};
-use super::{Owner, Transform, TransformEffect, argo, documents, flux, plain, variables};
+use super::{Owner, Site, Transform, TransformEffect, argo, documents, flux, plain};
 use crate::failure::Failure;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::finding::Finding;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
+use crate::model::revision::Revision;
 
 /// How a controller reads a folder that has no kustomization.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,7 +31,8 @@ pub(super) enum ManifestScope {
     Recursive,
 }
 
-/// What an object of a controller asks for, as it is written.
+/// What an object of a controller asks for.
+#[derive(Clone)]
 pub(super) struct DeployClaim {
     pub(super) source: DeploySource,
     /// `spec.path` or a source's `path`.
@@ -43,6 +46,18 @@ pub(super) struct DeployClaim {
     /// Components added by the controller: the field and the folder as written.
     pub(super) components: Vec<(String, String)>,
     pub(super) owner: Owner,
+    /// The site that the folder is deployed to.
+    pub(super) site: Site,
+    /// The revision that is deployed, if Git says so.
+    pub(super) revision: Option<Revision>,
+    /// Whether an `ApplicationSet` generates the owner.
+    pub(super) is_generated: bool,
+}
+
+impl DeployClaim {
+    fn has_template_path(&self) -> bool {
+        self.path.contains("{{") || self.path.contains("${")
+    }
 }
 
 /// A claim whose folder is in this tree.
@@ -54,6 +69,25 @@ pub(super) struct Deployment {
 }
 
 impl Deployment {
+    /// Returns the deployment of a claim, or `None` if its folder is not in this tree.
+    pub(super) fn locate(files: &dyn Files, claim: DeployClaim, this: &ThisRepository) -> anyhow::Result<Option<Self>> {
+        let Some(belonging) = this.belonging(&claim).filter(|_| !claim.has_template_path()) else { return Ok(None) };
+        let Ok(path) = RepoPath::parse(claim.path.trim_start_matches('/')) else { return Ok(None) };
+
+        match resolve(files, &path) {
+            Ok(Some(resolved)) if resolved.kind == PathKind::Folder => {
+                Ok(Some(Self { folder: resolved.real, claim, belonging }))
+            }
+            Err(error) if !error.is::<Failure>() => Err(error),
+            _ => Ok(None),
+        }
+    }
+
+    /// Returns the field and the folder of each component that the controller adds.
+    pub(super) fn components(&self) -> impl Iterator<Item = (&str, RepoPath)> {
+        self.claim.components.iter().filter_map(|(field, path)| Some((field.as_str(), self.folder.join(path).ok()?)))
+    }
+
     /// Returns the owner, its components looked into.
     pub(super) fn owner(&self, files: &dyn Files) -> anyhow::Result<Owner> {
         let mut owner = self.claim.owner.clone();
@@ -94,7 +128,7 @@ impl Deployment {
     }
 
     /// Returns whether one of another source, which is more likely this repository, deploys the same already.
-    fn is_doubtful_beside(&self, owners: &Owners, graph: &IncludeGraph) -> bool {
+    pub(super) fn is_doubtful_beside(&self, owners: &Owners, graph: &IncludeGraph) -> bool {
         if self.belonging == Belonging::ThisRepository {
             return false;
         }
@@ -119,6 +153,10 @@ pub(super) struct Owners {
     pub(super) deployments: Vec<Deployment>,
     /// Where the deployments of each folder are among them.
     by_folder: BTreeMap<RepoPath, Vec<usize>>,
+    /// The predicted deployments of each `ApplicationSet`. They count as sites, but own no root.
+    predicted: Vec<Deployment>,
+    /// The components that controllers add to their builds.
+    pub(super) components: BTreeSet<RepoPath>,
     /// Files whose paths are made up at run time.
     generated: Vec<RepoPath>,
     unreadable: Vec<RepoPath>,
@@ -130,7 +168,9 @@ pub(super) struct Owners {
 
 /// Reads the objects of the controllers; `remotes` are the addresses of this repository.
 pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph) -> anyhow::Result<Owners> {
-    let (mut owners, mut claims, mut objects) = (Owners::default(), Vec::new(), Vec::new());
+    let mut owners = Owners::default();
+    let mut objects: BTreeMap<RepoPath, Vec<Object>> = BTreeMap::new();
+    let mut settings = Vec::new();
     for blob in &scan.owners {
         let read = documents::read(&blob.text, |part| names_owner(part.as_bytes()));
         let is_set = read.values.iter().any(argo::is_set);
@@ -140,51 +180,72 @@ pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph
         } else if is_unreadable {
             owners.unreadable.push(blob.path.clone());
         }
-        if blob.fault.is_none() {
-            claims.extend(read.values.iter().filter_map(|value| flux::claim(value, &blob.path)));
-            claims.extend(read.values.iter().flat_map(|value| argo::claims(value, &blob.path)));
-            objects.extend(read.values.into_iter().map(Object::new));
+
+        for object in read.values.into_iter().map(Object::new).filter(|_| blob.fault.is_none()) {
+            let options = object.text("/data/kustomize.buildOptions").unwrap_or_default();
+            owners.is_loose |= object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
+            if DeploySource::is_told_by(&object) || object.id.kind == "AppProject" {
+                settings.push((blob.path.clone(), object.clone()));
+            }
+            if hierarchy::is_followed(&object) {
+                objects.entry(blob.path.clone()).or_default().push(object);
+            }
         }
     }
-    owners.is_loose = objects.iter().any(|object: &Object| {
-        let options = object.text("/data/kustomize.buildOptions").unwrap_or_default();
-        object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone")
-    });
-    // Few objects say where a source is or what Argo CD takes from it.
-    objects.retain(|object| DeploySource::is_told_by(object) || object.id.kind == "AppProject");
-    for claim in &mut claims {
-        for object in &objects {
-            claim.source.learn(object);
-            argo::learn(&mut claim.owner, object);
-        }
+
+    // The objects as written decide which sources are this repository.
+    let mut claims = Vec::new();
+    for (file, objects) in &objects {
+        claims.extend(objects.iter().flat_map(|object| read_claims(object, file, &settings)));
     }
-    variables::learn(&mut claims, scan)?;
     let this = ThisRepository::of(remotes, &claims);
-    for claim in claims {
-        if let Some(belonging) = this.belonging(&claim) {
-            owners.add(scan.files, claim, belonging)?;
-        }
-    }
+    let mut as_written = Owners::default();
+    as_written.add_claims(scan.files, claims, &this)?;
+    as_written.index();
+
+    let written = WrittenOwners { objects: &objects, settings: &settings, owners: &as_written, repository: &this };
+    owners.add_claims(scan.files, hierarchy::applied_claims(scan, graph, &written)?, &this)?;
     owners.settle(graph, &this);
     Ok(owners)
 }
 
+/// Returns the claims of an object. `settings` are the sources and projects that it may refer to.
+pub(super) fn read_claims(object: &Object, file: &RepoPath, settings: &[FileObject]) -> Vec<DeployClaim> {
+    let mut claims = argo::claims(&object.value, file);
+    claims.extend(flux::claim(&object.value, file));
+
+    for claim in &mut claims {
+        for (_, setting) in settings {
+            claim.source.learn(setting);
+            argo::learn(&mut claim.owner, setting);
+        }
+    }
+    claims
+}
+
 impl Owners {
-    /// Adds a claim whose folder is in this tree.
-    fn add(&mut self, files: &dyn Files, claim: DeployClaim, belonging: Belonging) -> anyhow::Result<()> {
-        if claim.path.contains("{{") || claim.path.contains("${") {
-            self.generated.push(claim.owner.file.clone());
-            return Ok(());
-        }
-        let Ok(path) = RepoPath::parse(claim.path.trim_start_matches('/')) else { return Ok(()) };
-        match resolve(files, &path) {
-            Ok(Some(resolved)) if resolved.kind == PathKind::Folder => {
-                self.deployments.push(Deployment { folder: resolved.real, claim, belonging });
-                Ok(())
+    /// Adds the claims whose folders are in this tree.
+    fn add_claims(&mut self, files: &dyn Files, claims: Vec<DeployClaim>, this: &ThisRepository) -> anyhow::Result<()> {
+        for claim in claims {
+            if claim.has_template_path() && !claim.is_generated && this.belonging(&claim).is_some() {
+                self.generated.push(claim.owner.file.clone());
             }
-            Err(error) if !error.is::<Failure>() => Err(error),
-            _ => Ok(()),
+            let Some(deployment) = Deployment::locate(files, claim, this)? else { continue };
+
+            self.components.extend(deployment.components().map(|(_, folder)| folder));
+            if deployment.claim.is_generated {
+                self.predicted.push(deployment);
+            } else {
+                self.deployments.push(deployment);
+            }
         }
+        self.generated.dedup();
+        Ok(())
+    }
+
+    /// Returns the deployments, including the predicted ones.
+    pub(super) fn all_deployments(&self) -> impl Iterator<Item = &Deployment> {
+        self.deployments.iter().chain(&self.predicted)
     }
 
     /// Drops what may be about another repository and would deploy a second time what is deployed already.

@@ -1,6 +1,7 @@
 //! What a patch of a controller can undo: the backup block of a cluster, names, or neither.
 //! Errs on the grave side: what cannot be read may touch the backup block.
 
+use regex::Regex;
 use serde_json::Value;
 
 use super::TransformEffect;
@@ -47,10 +48,25 @@ pub(super) fn ignored_fields_effect(entry: &Value, target: Option<&Value>) -> Tr
     let has_block = list("paths").chain(list("jsonPointers")).any(covers_block)
         || list("jqPathExpressions").any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'))
         || list("managedFieldsManagers").next().is_some();
-    if has_block && may_be(target.get("group"), PXC_GROUP) && may_be(target.get("kind"), PXC_KIND) {
-        TransformEffect::BackupBlock
-    } else {
-        TransformEffect::Other
+    if has_block && may_select_cluster(target) { TransformEffect::BackupBlock } else { TransformEffect::Other }
+}
+
+/// Returns whether a selector with `group` and `kind` may select a cluster.
+pub(super) fn may_select_cluster(selector: &Value) -> bool {
+    may_be(selector.get("group"), PXC_GROUP) && may_be(selector.get("kind"), PXC_KIND)
+}
+
+/// Returns whether a patch entry can select neither a cluster nor a Secret.
+pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
+    let is_unrelated = |selector: &Value| {
+        let may_select_secret = may_be(selector.get("group"), "") && may_be(selector.get("kind"), "Secret");
+        !may_select_cluster(selector) && !may_select_secret
+    };
+
+    match (&entry["target"], &entry["patch"]) {
+        (Value::Null, Value::String(text)) => yaml::documents(text).is_ok_and(|all| all.iter().all(is_unrelated)),
+        (Value::Null, _) => is_unrelated(entry),
+        (target, _) => is_unrelated(target),
     }
 }
 
@@ -61,7 +77,9 @@ fn may_be(selector: Option<&Value>, word: &str) -> bool {
         Some(text) if text.chars().all(|c| c.is_ascii_alphanumeric() || c == '.' || c == '-') && text != ".*" => {
             text == word
         }
-        Some(_) => true,
+        // Argo CD reads these as globs, and Flux may substitute a variable.
+        Some(pattern) if pattern.contains(['$', '*', '?', '{']) => true,
+        Some(pattern) => Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(word)),
     }
 }
 

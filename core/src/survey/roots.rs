@@ -19,9 +19,9 @@ use crate::model::path::RepoPath;
 /// A tree of files, read once.
 pub struct SurveyedTree<'a> {
     paths: &'a [(String, Entry)],
-    scan: TreeScan<'a>,
-    graph: IncludeGraph,
-    owners: Owners,
+    pub(super) scan: TreeScan<'a>,
+    pub(super) graph: IncludeGraph,
+    pub(super) owners: Owners,
     ignore: SourceIgnore,
     /// The files that contain a cluster, or seem to.
     cluster_files: BTreeSet<RepoPath>,
@@ -181,7 +181,7 @@ impl<'a> SurveyedTree<'a> {
     }
 
     /// Returns which of some kustomizations a deployment builds.
-    fn built_by(&self, deployment: &Deployment, among: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
+    pub(super) fn built_by(&self, deployment: &Deployment, among: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
         let top = &deployment.folder;
         if deployment.is_built(&self.graph) {
             return among.get(top).cloned().into_iter().collect();
@@ -229,7 +229,7 @@ impl RootSelection<'_> {
         } else if let Some(folder) = above.iter().find(|folder| self.tree.graph.above(folder).contains(*folder)) {
             // Each includes the others: the first names the circle.
             self.root(folder);
-        } else if !is_broken {
+        } else if !is_broken && !self.tree.is_rendered_elsewhere(file) {
             self.unreached.push(file.clone());
         }
         Ok(())

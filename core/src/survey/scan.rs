@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use memchr::memmem;
 
-use super::documents;
 use super::kustomization::NAMES;
 use super::resolve::{PathKind, resolve};
+use super::{config_objects, documents, helm};
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -63,6 +63,10 @@ pub(super) struct TreeScan<'a> {
     pub(super) lost_links: Vec<(RepoPath, Failure)>,
     /// Files that could hold a controller's object.
     pub(super) owners: Vec<TextFile>,
+    /// Files that may have a `ConfigMap` or a Secret.
+    pub(super) config_candidates: Vec<RepoPath>,
+    /// Files that may have a Helm release or backup values.
+    pub(super) helm_candidates: Vec<RepoPath>,
     /// Whether paths may lead through links.
     has_links: bool,
 }
@@ -77,6 +81,8 @@ impl<'a> TreeScan<'a> {
             kustomizations: Vec::new(),
             lost_links: Vec::new(),
             owners: Vec::new(),
+            config_candidates: Vec::new(),
+            helm_candidates: Vec::new(),
             has_links: paths.iter().any(|(_, entry)| matches!(entry, Entry::Link { .. })),
         };
         let kind = memmem::Finder::new(PXC_KIND);
@@ -95,6 +101,12 @@ impl<'a> TreeScan<'a> {
                 if holds != Ok(false) {
                     scan.clusters.push((path.clone(), holds.err()));
                 }
+            }
+            if config_objects::mentions_config_kind(&words) {
+                scan.config_candidates.push(path.clone());
+            }
+            if helm::is_candidate(&words) {
+                scan.helm_candidates.push(path.clone());
             }
             if names_owner(words.as_bytes()) {
                 scan.owners.push(TextFile::of(path, &bytes));

@@ -13,8 +13,9 @@ use crate::git::Repository;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
 use crate::recovery::storages_in_use;
+use crate::redact;
 use crate::report::{self, Overview, Unread};
-use crate::survey;
+use crate::survey::SurveyedTree;
 
 /// Answers as `status` does, or says what to type if no incident is open.
 pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
@@ -25,9 +26,10 @@ pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Time
     let forge = StatusForgeArgs { pr: false, ..args.forge.clone() };
     let args = &StatusArgs { cluster: ClusterArgs::default(), forge, ..args.clone() };
     let (mut clusters, mut unread, mut ending) = (Vec::new(), Vec::new(), Vec::new());
+    let mut unmanaged = Vec::new();
     let known = read(args, now).and_then(|(report, failure, notes)| {
         if report.incidents.is_empty() {
-            (clusters, unread) = clusters_of(args)?;
+            BaseClusters { clusters, unmanaged, unread } = clusters_of(args)?;
             let urgent = ["key-expires", "kustomization-incomplete"];
             let warnings = report.findings.iter().filter(|finding| urgent.iter().any(|id| finding.id == *id));
             ending.extend(warnings.map(|finding| finding.fact.clone()));
@@ -57,19 +59,30 @@ pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Time
         is_known: known.is_ok(),
         clusters: clusters.len(),
         storages: storages_in_use(&clusters.iter().collect::<Vec<_>>()),
+        unmanaged,
         ending,
         unread,
         next: of_cluster.into_iter().chain(["leeward diagnose FILE".to_owned()]).collect(),
     })))
 }
 
+/// The clusters of the base.
+struct BaseClusters {
+    clusters: Vec<Cluster>,
+    /// Descriptions of the clusters that leeward cannot change.
+    unmanaged: Vec<String>,
+    unread: Vec<Unread>,
+}
+
 /// Returns the clusters of the base, and what could not be read.
-fn clusters_of(args: &StatusArgs) -> anyhow::Result<(Vec<Cluster>, Vec<Unread>)> {
+fn clusters_of(args: &StatusArgs) -> anyhow::Result<BaseClusters> {
     let repository = Repository::open(&args.which.repo)?;
     let base = repository.base(args.which.base.as_deref())?;
     let (tree, builder) = (repository.tree(&base.commit)?, builder(&args.builder));
     let (mut clusters, mut unread) = (Vec::new(), Vec::new());
-    let surveyed = survey::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+    let inventory = SurveyedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
+    let unmanaged = inventory.unmanaged.iter().map(|cluster| redact::text(&cluster.to_string())).collect();
+    let surveyed = inventory.survey;
     let missed = surveyed.findings.into_iter().filter(|finding| finding.level != Level::Note);
     unread.extend(missed.map(|finding| Unread { fact: finding.fact, hint: finding.hint }));
     for root in surveyed.roots {
@@ -78,7 +91,7 @@ fn clusters_of(args: &StatusArgs) -> anyhow::Result<(Vec<Cluster>, Vec<Unread>)>
             Err(error) => unread.push(why(&error.context(format!("failed to read the clusters of `{}`", root.path)))),
         }
     }
-    Ok((clusters, unread))
+    Ok(BaseClusters { clusters, unmanaged, unread })
 }
 
 /// Returns why something could not be read. Flags that help are those of `status`.

@@ -1,0 +1,172 @@
+//! Predicts the Applications of an `ApplicationSet`, to count the sites of a folder and to find Helm releases.
+//! Only plain parameter references are evaluated. Any other template expression stays as written.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use regex::{Captures, Regex};
+use serde_json::{Value, json};
+
+use super::documents::{items, merge_values};
+use super::rendering::{parse_objects, read_text};
+use super::scan::TreeScan;
+use crate::kustomize::files::Entry;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+
+/// Limits the product of a matrix generator.
+const MAX_APPLICATIONS: usize = 10_000;
+
+/// A parameter that marks the result of a generator that Git cannot answer. No template can refer to it.
+const OPEN_ENDED: &str = "";
+
+/// Matches `{{name}}`, `{{ .name }}` and `{{ index .path.segments 1 }}`.
+static PARAMETER: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"\{\{-? *\.?([a-zA-Z0-9_. \[\]-]+?) *-?\}\}").expect("the pattern is constant"));
+
+/// The parameters of one Application, by their dotted names.
+type Parameters = BTreeMap<String, String>;
+
+/// Returns the Applications that a set generates. A generator that Git cannot answer, such as `clusters`, gives one
+/// Application with its parameters unresolved.
+pub(super) fn generate_applications(set: &Object, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Object>> {
+    let spec = &set.value["spec"];
+    let mut applications = Vec::new();
+    for generator in items(&spec["generators"]) {
+        let mut template = json!({});
+        let overrides = generator.as_object().into_iter().flatten().map(|(_, settings)| &settings["template"]);
+        for layer in [&spec["template"]].into_iter().chain(overrides).filter(|layer| layer.is_object()) {
+            merge_values(&mut template, layer);
+        }
+        template["apiVersion"] = set.value["apiVersion"].clone();
+        template["kind"] = json!("Application");
+
+        for parameters in generate_parameters(generator, scan)? {
+            let mut application = substitute(&template, &parameters);
+            if !parameters.contains_key(OPEN_ENDED) {
+                number_destination(&mut application, applications.len() + 1);
+            }
+            applications.push(Object::new(application));
+        }
+    }
+    Ok(applications)
+}
+
+/// Replaces the unevaluated parts of a destination, so that it counts as one site that differs from all others.
+fn number_destination(application: &mut Value, number: usize) {
+    let Some(Value::Object(destination)) = application.pointer_mut("/spec/destination") else { return };
+    for value in destination.values_mut().filter(|value| value.as_str().is_some_and(|text| text.contains("{{"))) {
+        *value = format!("<destination {number}>").into();
+    }
+}
+
+fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
+    let mut generated = Vec::new();
+    if let Some(list) = generator.get("list") {
+        generated.extend(items(&list["elements"]).iter().map(flatten));
+    } else if let Some(git) = generator.get("git") {
+        generated = git_parameters(git, scan)?;
+    } else if let Some(base) = generator.pointer("/merge/generators/0") {
+        generated = generate_parameters(base, scan)?;
+    } else if let [left, right] = items(&generator["matrix"]["generators"]) {
+        let left = generate_parameters(left, scan)?;
+        let right = generate_parameters(right, scan)?;
+        let pairs = left.iter().flat_map(|left| right.iter().map(move |right| (left.clone(), right.clone())));
+        generated.extend(pairs.take(MAX_APPLICATIONS).map(|(left, right)| right.into_iter().chain(left).collect()));
+    }
+
+    if generated.is_empty() {
+        generated.push(Parameters::from([(OPEN_ENDED.to_owned(), String::new())]));
+    }
+    for (label, wanted) in flatten(&generator["selector"]["matchLabels"]) {
+        generated.retain(|parameters| parameters.get(&label).is_none_or(|value| *value == wanted));
+    }
+    Ok(generated)
+}
+
+/// Evaluates a Git generator against this tree.
+fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
+    let prefix = git["pathParamPrefix"].as_str().map_or_else(|| "path".to_owned(), |prefix| format!("{prefix}.path"));
+    let directories = PathFilter::new(&git["directories"], "[^/]*");
+    let files = PathFilter::new(&git["files"], ".*");
+
+    let mut generated = Vec::new();
+    let mut folders = BTreeSet::new();
+    for (path, entry) in &scan.entries {
+        folders.extend(path.match_indices('/').map(|(end, _)| &path[..end]));
+        if matches!(entry, Entry::File { .. })
+            && files.matches(path)
+            && let Ok(file) = RepoPath::parse(path)
+        {
+            for Object { value, .. } in parse_objects(&read_text(scan.files, &file)?) {
+                for element in value.as_array().map_or(std::slice::from_ref(&value), Vec::as_slice) {
+                    let mut parameters = flatten(element);
+                    parameters.extend(path_parameters(&prefix, file.parent().as_str()));
+                    generated.push(parameters);
+                }
+            }
+        }
+    }
+
+    folders.retain(|folder| directories.matches(folder));
+    generated.extend(folders.into_iter().map(|folder| path_parameters(&prefix, folder)));
+    Ok(generated)
+}
+
+fn path_parameters(prefix: &str, folder: &str) -> Parameters {
+    let basename = folder.rsplit('/').next().unwrap_or_default();
+    let named = [("", folder), (".path", folder), (".basename", basename), (".basenameNormalized", basename)];
+    let named = named.into_iter().map(|(suffix, value)| (format!("{prefix}{suffix}"), value.to_owned()));
+    let segments = folder.split('/').enumerate().flat_map(|(index, part)| {
+        [format!("{prefix}[{index}]"), format!("index .{prefix}.segments {index}")].map(|name| (name, part.to_owned()))
+    });
+    named.chain(segments).collect()
+}
+
+/// The `directories` or `files` of a Git generator.
+#[derive(Default)]
+struct PathFilter {
+    included: Vec<Regex>,
+    excluded: Vec<Regex>,
+}
+
+impl PathFilter {
+    /// Compiles the patterns. `star` is the regular expression for `*`, which crosses folders only in `files`.
+    fn new(entries: &Value, star: &str) -> Self {
+        let mut filter = Self::default();
+        for entry in items(entries) {
+            let pattern = regex::escape(entry["path"].as_str().unwrap_or_default());
+            let pattern = pattern.replace(r"\*", star).replace(r"\?", "[^/]");
+            let list = if entry["exclude"] == true { &mut filter.excluded } else { &mut filter.included };
+            list.extend(Regex::new(&format!("^{pattern}$")).ok());
+        }
+        filter
+    }
+
+    fn matches(&self, path: &str) -> bool {
+        let any_matches = |patterns: &[Regex]| patterns.iter().any(|pattern| pattern.is_match(path));
+        any_matches(&self.included) && !any_matches(&self.excluded)
+    }
+}
+
+fn flatten(value: &Value) -> Parameters {
+    let mut parameters = Parameters::new();
+    for (key, value) in value.as_object().into_iter().flatten() {
+        if value.is_object() {
+            parameters.extend(flatten(value).into_iter().map(|(nested, value)| (format!("{key}.{nested}"), value)));
+        } else {
+            parameters.insert(key.clone(), value.as_str().map_or_else(|| value.to_string(), str::to_owned));
+        }
+    }
+    parameters
+}
+
+fn substitute(template: &Value, parameters: &Parameters) -> Value {
+    let lookup = |found: &Captures<'_>| parameters.get(&found[1]).cloned().unwrap_or_else(|| found[0].to_owned());
+    match template {
+        Value::String(text) => PARAMETER.replace_all(text, lookup).into(),
+        Value::Array(list) => list.iter().map(|item| substitute(item, parameters)).collect(),
+        Value::Object(map) => map.iter().map(|(key, value)| (key.clone(), substitute(value, parameters))).collect(),
+        Value::Null | Value::Bool(_) | Value::Number(_) => template.clone(),
+    }
+}

@@ -1,0 +1,100 @@
+//! Looks up the `ConfigMap` or Secret that a Flux object refers to. Files are parsed only when a name is requested.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::documents;
+use super::rendering::read_text;
+use super::scan::TreeScan;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+
+/// Matches a `name` field in YAML or JSON, with an optional anchor.
+static NAME_FIELD: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(r#"name["']? *:[ \r\n]*(?:&[!-~]+ +)?["']?([a-zA-Z0-9_.-]+)"#).expect("the pattern is constant")
+});
+
+/// A reference to a `ConfigMap` or a Secret.
+pub(super) struct ConfigReference<'a> {
+    pub(super) kind: &'a str,
+    pub(super) name: &'a str,
+    pub(super) namespace: Option<&'a str>,
+    /// The file that contains the reference.
+    pub(super) file: &'a RepoPath,
+    /// The entry point of the site that applies this file.
+    pub(super) entry_point: &'a RepoPath,
+}
+
+/// The objects of one name, each with its file.
+type Matches = Vec<(RepoPath, Object)>;
+
+/// The `ConfigMap` and Secret objects of a tree.
+pub(super) struct ConfigObjects<'a> {
+    scan: &'a TreeScan<'a>,
+    /// The files that mention each name that has not been requested yet.
+    mentions: Option<BTreeMap<String, Vec<&'a RepoPath>>>,
+    parsed: BTreeSet<&'a RepoPath>,
+    by_name: BTreeMap<String, Matches>,
+}
+
+impl<'a> ConfigObjects<'a> {
+    pub(super) fn new(scan: &'a TreeScan<'a>) -> Self {
+        Self { scan, mentions: None, parsed: BTreeSet::new(), by_name: BTreeMap::new() }
+    }
+
+    /// Resolves a reference. If several sites define the object, the nearest file wins; a tie gives `None`.
+    pub(super) fn find(&mut self, reference: &ConfigReference<'_>) -> anyhow::Result<Option<&(RepoPath, Object)>> {
+        self.load(reference.name)?;
+
+        let candidates = self.by_name.get(reference.name).into_iter().flatten().filter(|(_, object)| {
+            let namespaces = object.id.namespace.as_deref().zip(reference.namespace);
+            object.id.kind == reference.kind && namespaces.is_none_or(|(actual, wanted)| actual == wanted)
+        });
+        let nearness = |file: &RepoPath| {
+            (common_depth(&file.parent(), &reference.file.parent()), common_depth(file, reference.entry_point))
+        };
+        let best = candidates.clone().map(|(file, _)| nearness(file)).max();
+        let mut nearest = candidates.filter(|(file, _)| Some(nearness(file)) == best);
+        Ok(nearest.next().filter(|_| nearest.next().is_none()))
+    }
+
+    /// Parses the files that mention a name.
+    fn load(&mut self, name: &str) -> anyhow::Result<()> {
+        let mentions = match &mut self.mentions {
+            Some(mentions) => mentions,
+            None => self.mentions.insert(index_names(self.scan)?),
+        };
+
+        for file in mentions.remove(name).unwrap_or_default() {
+            if !self.parsed.insert(file) {
+                continue;
+            }
+            let values = documents::read(&read_text(self.scan.files, file)?, mentions_config_kind).values;
+            for object in values.into_iter().map(Object::new) {
+                self.by_name.entry(object.id.name.clone()).or_default().push((file.clone(), object));
+            }
+        }
+        Ok(())
+    }
+}
+
+fn index_names<'a>(scan: &'a TreeScan<'_>) -> anyhow::Result<BTreeMap<String, Vec<&'a RepoPath>>> {
+    let mut mentions: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for file in &scan.config_candidates {
+        for name in NAME_FIELD.captures_iter(&read_text(scan.files, file)?) {
+            mentions.entry(name[1].to_owned()).or_default().push(file);
+        }
+    }
+    Ok(mentions)
+}
+
+pub(super) fn mentions_config_kind(text: &str) -> bool {
+    text.contains("ConfigMap") || text.contains("Secret")
+}
+
+/// Returns how many leading components two paths share.
+pub(super) fn common_depth(left: &RepoPath, right: &RepoPath) -> usize {
+    left.as_str().split('/').zip(right.as_str().split('/')).take_while(|(left, right)| left == right).count()
+}

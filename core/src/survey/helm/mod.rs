@@ -1,0 +1,105 @@
+//! Finds the clusters that Helm creates, and the files that have their backup settings. Values are merged as Helm
+//! merges them; charts are never rendered.
+
+mod argo;
+mod chart;
+mod controllers;
+mod flux;
+mod release;
+mod tools;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::SurveyedTree;
+use super::rendering::{parse_objects, read_text};
+use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
+use crate::model::path::RepoPath;
+
+use chart::LocalCharts;
+pub(super) use chart::chart_of_template;
+use release::Release;
+
+/// Percona's chart for a cluster.
+pub(super) const CHART: &str = "pxc-db";
+
+/// Matches the chart in a field or a command line, outside comments.
+static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
+    let before = r#"(?:chart(?:_ref|Name)?["']? *[:=] *["']?(?:[!-~]*/)?|percona/|helm .*/)"#;
+    Regex::new(&format!(r"(?m)^[^#\n]*{before}{CHART}(?:[^a-z0-9/.-]|$)")).expect("the pattern is constant")
+});
+
+/// The text of each file that may have a release or values.
+type Candidates = BTreeMap<RepoPath, String>;
+
+/// Returns whether a YAML file may have a release or backup values.
+pub(super) fn is_candidate(text: &str) -> bool {
+    let markers = [CHART, "storageName", "endpointUrl", "helm.toolkit.fluxcd.io/", "helmCharts", "releases:"];
+    markers.iter().any(|marker| text.contains(marker))
+}
+
+/// Returns the clusters of all releases. `templates` are the chart templates that have a cluster, and `scripts` the
+/// files of other languages that may install a chart.
+pub(super) fn find_clusters(
+    tree: &SurveyedTree<'_>,
+    templates: &[RepoPath],
+    scripts: &[RepoPath],
+) -> anyhow::Result<Vec<UnmanagedCluster>> {
+    let scan = &tree.scan;
+    let manifests: BTreeSet<&RepoPath> = scan.clusters.iter().map(|(file, _)| file).collect();
+    let mut candidates = Candidates::new();
+    for file in scan.helm_candidates.iter().chain(scripts) {
+        candidates.insert(file.clone(), read_text(scan.files, file)?);
+    }
+
+    let suggests_cluster = |(file, text): (&RepoPath, &String)| {
+        text.contains(CHART) || text.contains("storageName") && text.contains("storages") && !manifests.contains(file)
+    };
+    if templates.is_empty() && !candidates.iter().any(suggests_cluster) {
+        return Ok(Vec::new());
+    }
+
+    let charts = LocalCharts::read(scan, templates, &candidates)?;
+    let mut releases = controllers::find_releases(tree, &candidates)?;
+    releases.extend(tools::find_releases(scan, &candidates)?);
+    releases.extend(charts.implied_releases(scan, &releases)?);
+
+    let mut clusters = Vec::new();
+    let mut explained: BTreeSet<RepoPath> = templates.iter().cloned().collect();
+    for mut release in releases {
+        let chart = charts.find(&release);
+        if let Some(chart) = chart {
+            release.layers.insert(0, chart.defaults.clone());
+        }
+        clusters.extend(release.clusters(chart));
+        explained.extend(release.layers.into_iter().flat_map(|layer| layer.files));
+        explained.insert(release.file);
+    }
+
+    for (file, text) in &candidates {
+        if !explained.contains(file) && !tree.graph.is_patch(file) && !manifests.contains(file) {
+            clusters.extend(unexplained_clusters(file, text));
+        }
+    }
+    Ok(clusters)
+}
+
+/// Returns the clusters of a file that belongs to no known release, such as Terraform code or its values.
+fn unexplained_clusters(file: &RepoPath, text: &str) -> Vec<UnmanagedCluster> {
+    let mut clusters = Vec::new();
+    if text.contains("storageName") && text.contains("storages") {
+        for document in parse_objects(text).into_iter().filter(|document| document.id.kind.is_empty()) {
+            let mut release = Release::new(file, "");
+            release.add_inline(&document.value);
+            clusters.extend(release.clusters(None));
+        }
+    }
+
+    let is_flux_source = text.contains("source.toolkit.fluxcd.io/") && !text.contains("HelmRelease");
+    if clusters.is_empty() && !is_flux_source && text.contains(CHART) && CHART_REFERENCE.is_match(text) {
+        clusters.push(UnmanagedCluster::new(ClusterOrigin::Chart(CHART.to_owned()), file));
+    }
+    clusters
+}

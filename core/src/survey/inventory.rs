@@ -1,0 +1,92 @@
+//! The inventory: how often each root is installed, and which clusters no root builds.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::site::Site;
+use super::unmanaged::UnmanagedCluster;
+use super::{Owner, Root, Survey, SurveyedTree};
+use crate::model::path::RepoPath;
+use crate::model::revision::Revision;
+
+/// One deployment of a root on one site.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Installation {
+    pub site: Site,
+    pub owner: Owner,
+    /// The revision that the owner follows, if Git says so.
+    pub revision: Option<Revision>,
+    /// Whether it stands for any number of destinations that an `ApplicationSet` generates.
+    pub is_template: bool,
+}
+
+/// Facts about the whole repository, whichever clusters a command selects.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Inventory {
+    /// Every root that has a cluster.
+    pub survey: Survey,
+    /// Further kustomizations that have a cluster. No known owner deploys them, but something else may.
+    pub unowned: Vec<Root>,
+    /// The clusters that leeward cannot change.
+    pub unmanaged: Vec<UnmanagedCluster>,
+    installations: BTreeMap<RepoPath, Vec<Installation>>,
+}
+
+impl Inventory {
+    /// Returns the known installations of a root.
+    pub fn installations(&self, root: &RepoPath) -> &[Installation] {
+        self.installations.get(root).map(Vec::as_slice).unwrap_or_default()
+    }
+}
+
+impl SurveyedTree<'_> {
+    /// Takes the inventory. `selected` may contain roots that only the user knows to be deployed.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn inventory(&self, selected: &[Root]) -> anyhow::Result<Inventory> {
+        let survey = self.survey()?;
+        let unowned = self.unowned_roots(&survey)?;
+        let roots: Vec<&Root> = survey.roots.iter().chain(&unowned).chain(selected).collect();
+        let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
+
+        let mut installations: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for deployment in self.owners.all_deployments() {
+            let mut deployed = BTreeSet::from_iter(self.built_by(deployment, &paths));
+            deployed.extend(paths.get(&deployment.folder).cloned());
+
+            let claim = &deployment.claim;
+            let mut destination = claim.site.remote.iter().chain(&claim.owner.namespace);
+            let is_template = claim.is_generated && destination.any(|text| text.contains("{{"));
+            for root in deployed {
+                installations.entry(root).or_default().push(Installation {
+                    site: claim.site.clone(),
+                    owner: claim.owner.clone(),
+                    revision: claim.revision.clone(),
+                    is_template,
+                });
+            }
+        }
+
+        let unmanaged = self.unmanaged_clusters(&roots)?;
+        Ok(Inventory { survey, unowned, unmanaged, installations })
+    }
+
+    /// Returns the kustomizations outside the survey that have a cluster, if nothing includes them or an
+    /// `ApplicationSet` deploys them.
+    fn unowned_roots(&self, survey: &Survey) -> anyhow::Result<Vec<Root>> {
+        let deployed: BTreeSet<&RepoPath> =
+            self.owners.all_deployments().map(|deployment| &deployment.folder).collect();
+        let mut folders: BTreeSet<RepoPath> =
+            self.scan.clusters.iter().flat_map(|(file, _)| self.graph.above(file)).collect();
+        for root in &survey.roots {
+            folders.remove(&root.path);
+        }
+
+        folders
+            .iter()
+            .filter(|folder| !self.graph.is_included(folder) || deployed.contains(folder))
+            .filter(|folder| !self.graph.nodes[*folder].is_component && self.graph.obstacle(folder).is_none())
+            .map(|folder| self.named_root(folder))
+            .collect()
+    }
+}

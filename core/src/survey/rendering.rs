@@ -1,0 +1,228 @@
+//! Renders the objects that a controller applies from selected files, including the patches of overlays and of the
+//! controller itself. Discovery needs this for objects that deploy other objects, such as Flux Kustomizations.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value, json};
+
+use super::flux::is_given;
+use super::graph::IncludeGraph;
+use super::owners::{Deployment, ManifestScope};
+use super::{Controller, documents, plain};
+use crate::kustomize::files::{Files, Patched};
+use crate::kustomize::{self, Cache, Options, Restrictor, encoding};
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+
+/// The folder of the in-memory kustomization that applies a controller's settings.
+const WRAPPER: &str = ".leeward-render";
+/// Describes what an inexact result lacks.
+pub(super) const UNAPPLIED_PATCHES: &str = "the patches of a kustomization that leeward cannot build";
+
+/// Selected files, indexed by the resources that contain them. A resource is a file or a kustomization's folder.
+pub(super) struct ResourceIndex<'a> {
+    graph: &'a IncludeGraph,
+    files_by_resource: BTreeMap<RepoPath, Vec<RepoPath>>,
+    /// The selected files that a kustomization may modify.
+    transformed: BTreeSet<RepoPath>,
+}
+
+/// The part of a build that contains selected files.
+#[derive(Default)]
+pub(super) struct BuildInput {
+    pub(super) resources: Vec<RepoPath>,
+    /// The components that the controller adds.
+    pub(super) components: Vec<RepoPath>,
+    /// The kustomization fields that the controller adds.
+    pub(super) settings: Map<String, Value>,
+    /// The selected files among the resources and components.
+    pub(super) files: BTreeSet<RepoPath>,
+}
+
+/// The result of a build, before Flux substitutes variables.
+pub(super) struct Rendered {
+    pub(super) objects: Vec<Object>,
+    /// False if a build failed. The objects then lack the patches of that build.
+    pub(super) is_exact: bool,
+}
+
+impl<'a> ResourceIndex<'a> {
+    pub(super) fn new<'f>(graph: &'a IncludeGraph, files: impl IntoIterator<Item = &'f RepoPath>) -> Self {
+        let mut index = Self { graph, files_by_resource: BTreeMap::new(), transformed: BTreeSet::new() };
+        for file in files {
+            let including = graph.above(file);
+            if including.iter().any(|folder| graph.nodes[folder].has_transformers) {
+                index.transformed.insert(file.clone());
+            }
+            for resource in including.into_iter().chain([file.clone()]) {
+                index.files_by_resource.entry(resource).or_default().push(file.clone());
+            }
+        }
+        index
+    }
+
+    /// Returns the resources that no kustomization includes or uses as a patch.
+    pub(super) fn top_level_resources(&self) -> impl Iterator<Item = &RepoPath> {
+        self.files_by_resource.keys().filter(|path| !self.graph.is_included(path) && !self.graph.is_patch(path))
+    }
+
+    /// Returns the input for a resource that is applied from outside the repository.
+    pub(super) fn resource_input(&self, resource: &RepoPath) -> BuildInput {
+        let files = self.files_in(resource).cloned().collect();
+        BuildInput { resources: vec![resource.clone()], files, ..BuildInput::default() }
+    }
+
+    /// Returns the input for a folder that a controller deploys.
+    pub(super) fn deployment_input(&self, deployment: &Deployment) -> BuildInput {
+        let folder = &deployment.folder;
+        let resources: Vec<RepoPath> = if deployment.is_built(self.graph) {
+            vec![folder.clone()]
+        } else {
+            self.files_by_resource
+                .range(folder.clone()..)
+                .map(|(resource, _)| resource)
+                .take_while(|resource| resource.as_str().starts_with(folder.as_str()))
+                .filter(|resource| self.is_applied_directly(deployment, resource))
+                .cloned()
+                .collect()
+        };
+
+        let components: Vec<RepoPath> = deployment.components().map(|(_, component)| component).collect();
+        let files = resources.iter().chain(&components).flat_map(|path| self.files_in(path)).cloned().collect();
+        BuildInput { resources, components, settings: controller_settings(deployment), files }
+    }
+
+    /// Returns whether the applied objects can differ from the files.
+    pub(super) fn needs_build(&self, input: &BuildInput) -> bool {
+        input.has_controller_changes() || input.files.iter().any(|file| self.transformed.contains(file))
+    }
+
+    /// Builds an input with the built-in builder.
+    pub(super) fn render(&self, files: &dyn Files, input: &BuildInput, cache: &Cache) -> anyhow::Result<Rendered> {
+        let options = Options { restrictor: Restrictor::None, ..Options::default() };
+        let mut is_exact = true;
+        let mut texts = Vec::new();
+        for resource in &input.resources {
+            if self.graph.nodes.contains_key(resource) {
+                if let Ok(built) = kustomize::build(files, resource.as_str(), &options, cache) {
+                    texts.push(built.text);
+                    continue;
+                }
+                is_exact = false;
+            }
+            for file in self.files_in(resource) {
+                texts.push(read_text(files, file)?);
+            }
+        }
+
+        if input.has_controller_changes() {
+            if let Ok(built) = kustomize::build(&input.wrap(files, &texts), WRAPPER, &options, cache) {
+                texts = vec![built.text];
+            } else {
+                is_exact = false;
+                for file in input.components.iter().flat_map(|component| self.files_in(component)) {
+                    texts.push(read_text(files, file)?);
+                }
+            }
+        }
+
+        Ok(Rendered { objects: texts.iter().flat_map(|text| parse_objects(text)).collect(), is_exact })
+    }
+
+    fn files_in(&self, resource: &RepoPath) -> std::slice::Iter<'_, RepoPath> {
+        self.files_by_resource.get(resource).map(|files| files.iter()).unwrap_or_default()
+    }
+
+    /// Returns whether the deployment of a plain folder picks up a resource.
+    fn is_applied_directly(&self, deployment: &Deployment, resource: &RepoPath) -> bool {
+        if !self.graph.nodes.contains_key(resource) {
+            return plain::applies(deployment, resource, self.graph);
+        }
+        deployment.claim.scope == ManifestScope::FluxGenerated
+            && resource.is_in(&deployment.folder)
+            && plain::topmost(resource, &deployment.folder, self.graph).as_ref() == Some(resource)
+    }
+}
+
+impl BuildInput {
+    fn has_controller_changes(&self) -> bool {
+        !self.settings.is_empty() || !self.components.is_empty()
+    }
+
+    /// Returns the tree with a kustomization that applies the controller's settings to `manifests`.
+    fn wrap<'f>(&self, base: &'f dyn Files, manifests: &[String]) -> Patched<'f> {
+        let mut kustomization = Value::Object(self.settings.clone());
+        kustomization["resources"] = json!(["objects.yaml"]);
+        kustomization["components"] = self.components.iter().map(|folder| format!("../{folder}")).collect();
+
+        let changes = BTreeMap::from([
+            (format!("{WRAPPER}/kustomization.yaml"), Some(kustomization.to_string().into_bytes())),
+            (format!("{WRAPPER}/objects.yaml"), Some(manifests.join("\n---\n").into_bytes())),
+        ]);
+        Patched { base, changes }
+    }
+}
+
+/// Returns the kustomization fields that a controller adds to its build.
+fn controller_settings(deployment: &Deployment) -> Map<String, Value> {
+    let owner = &deployment.claim.owner;
+    let (spec, namespace_field) = match owner.controller {
+        Controller::Flux => (&owner.manifest["spec"], "targetNamespace"),
+        Controller::ArgoCd => (&owner.manifest["spec"]["source"]["kustomize"], "namespace"),
+    };
+
+    ["patches", "namePrefix", "nameSuffix"]
+        .into_iter()
+        .map(|field| (field, &spec[field]))
+        .chain([("namespace", &spec[namespace_field])])
+        .filter(|(_, value)| is_given(value))
+        .map(|(field, value)| (field.to_owned(), value.clone()))
+        .collect()
+}
+
+/// Reads a file as text, replacing invalid characters.
+pub(super) fn read_text(files: &dyn Files, file: &RepoPath) -> anyhow::Result<String> {
+    Ok(encoding::likely_text(&files.read(file.as_str())?).into_owned())
+}
+
+/// Returns the valid documents of a YAML stream.
+pub(super) fn parse_objects(text: &str) -> Vec<Object> {
+    documents::read(text, |_| true).values.into_iter().map(Object::new).collect()
+}
+
+/// Finds the file that a rendered object came from.
+pub(super) struct SourceFiles<'a> {
+    by_name: BTreeMap<&'a str, Vec<(&'a RepoPath, &'a Object)>>,
+}
+
+impl<'a> SourceFiles<'a> {
+    pub(super) fn new(written: &'a BTreeMap<RepoPath, Vec<Object>>, input: &'a BuildInput) -> Self {
+        let mut by_name: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for file in &input.files {
+            for object in &written[file] {
+                by_name.entry(object.id.name.as_str()).or_default().push((file, object));
+            }
+        }
+        Self { by_name }
+    }
+
+    /// Returns the file with the most similar object of the same kind. A build may have renamed the object.
+    pub(super) fn find(&self, rendered: &Object) -> Option<&'a RepoPath> {
+        let has_kind = |(_, object): &&(&RepoPath, &Object)| object.id.kind == rendered.id.kind;
+        let similarity = |(_, object): &&(&RepoPath, &Object)| {
+            (
+                object.value["spec"] == rendered.value["spec"],
+                rendered.id.name.contains(&object.id.name),
+                object.text("/spec/path") == rendered.text("/spec/path"),
+                object.id.namespace == rendered.id.namespace,
+            )
+        };
+
+        let same_name = self.by_name.get(rendered.id.name.as_str()).into_iter().flatten();
+        same_name
+            .filter(has_kind)
+            .max_by_key(similarity)
+            .or_else(|| self.by_name.values().flatten().filter(has_kind).max_by_key(similarity))
+            .map(|(file, _)| *file)
+    }
+}

@@ -1,0 +1,51 @@
+//! Sites: the Kubernetes clusters that a repository deploys to, as far as Git distinguishes them.
+
+use std::fmt;
+
+use super::{Controller, Owner};
+use crate::model::path::RepoPath;
+use crate::model::url::without_user;
+
+/// The Argo CD destinations that mean the cluster that Argo CD runs in.
+const LOCAL_DESTINATIONS: [&str; 2] = ["https://kubernetes.default.svc", "in-cluster"];
+
+/// A Kubernetes cluster that objects are applied to.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Site {
+    /// The file or kustomization that the site starts from. Nothing else in the repository applies it.
+    pub(super) entry_point: RepoPath,
+    /// The Argo CD destination or Flux kubeconfig, if the controller runs elsewhere.
+    pub(super) remote: Option<String>,
+}
+
+impl Site {
+    /// Returns the site that an owner on this site deploys to.
+    pub(super) fn destination_of(&self, owner: &Owner) -> Self {
+        let pointers = match owner.controller {
+            Controller::Flux => ["/spec/kubeConfig/secretRef/name", "/spec/kubeConfig/configMapRef/name"],
+            Controller::ArgoCd => ["/spec/destination/server", "/spec/destination/name"],
+        };
+        let name = pointers
+            .into_iter()
+            .filter_map(|pointer| owner.manifest.pointer(pointer)?.as_str())
+            .map(|name| name.trim_end_matches('/'))
+            .find(|name| !name.is_empty() && !LOCAL_DESTINATIONS.contains(name));
+        let Some(name) = name else { return self.clone() };
+
+        let remote = match (owner.controller, owner.manifest["metadata"]["namespace"].as_str()) {
+            (Controller::Flux, Some(namespace)) => format!("{namespace}/{name}"),
+            _ => without_user(name).into_owned(),
+        };
+        Self { entry_point: self.entry_point.clone(), remote: Some(remote) }
+    }
+}
+
+impl fmt::Display for Site {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "from `{}`", self.entry_point)?;
+        match &self.remote {
+            Some(remote) => write!(f, " to `{remote}`"),
+            None => Ok(()),
+        }
+    }
+}

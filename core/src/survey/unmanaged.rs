@@ -1,0 +1,205 @@
+//! Finds clusters that no root builds, so that leeward can name them although it cannot change them.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::LazyLock;
+
+use regex::Regex;
+
+use super::rendering::{ResourceIndex, UNAPPLIED_PATCHES, parse_objects, read_text};
+use super::{Root, SurveyedTree, helm};
+use crate::kustomize::Cache;
+use crate::kustomize::files::Entry;
+use crate::model::backup::Backup;
+use crate::model::object::{Object, PXC_KIND};
+use crate::model::path::RepoPath;
+
+/// The extensions or names of files, other than YAML and JSON, that can create a cluster.
+const TEMPLATE_TYPES: &str =
+    "gotmpl tpl tmpl template j2 jinja jinja2 erb in envsubst tf tftpl hcl jsonnet libsonnet cue nix sh bash Makefile";
+
+/// Matches the `kind` field of a cluster in YAML, JSON, HCL and similar languages.
+static KIND_FIELD: LazyLock<Regex> = LazyLock::new(|| {
+    Regex::new(&format!(r#"(?m)^[^#\n]*kind["']? *[:=] *["']?{PXC_KIND}(?-u:\b)"#)).expect("the pattern is constant")
+});
+
+/// How a cluster is created.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ClusterOrigin {
+    /// A release of this Helm chart.
+    Chart(String),
+    /// Helm values whose release was not found.
+    Values,
+    /// A template for Helm or another tool.
+    Template(RepoPath),
+    /// A component that a field of a controller's object adds to a root.
+    Component { field: String, owner: String, root: RepoPath },
+    /// A manifest that nothing in the repository includes or deploys.
+    Manifest,
+}
+
+/// A cluster that no root builds.
+#[derive(Debug, Clone, PartialEq)]
+pub struct UnmanagedCluster {
+    /// `[NAMESPACE/]NAME` of the cluster or its Helm release, if known.
+    pub name: Option<String>,
+    pub origin: ClusterOrigin,
+    /// The file that creates the cluster.
+    pub file: RepoPath,
+    /// The files that have its backup settings, lowest precedence first.
+    pub settings_files: Vec<RepoPath>,
+    /// The backup settings, as far as they can be read.
+    pub backup: Option<Backup>,
+    /// Descriptions of the inputs that were not evaluated and may change the settings.
+    pub unread: Vec<String>,
+}
+
+impl UnmanagedCluster {
+    /// Returns a cluster whose name and settings are unknown.
+    pub(super) fn new(origin: ClusterOrigin, file: &RepoPath) -> Self {
+        Self { name: None, origin, file: file.clone(), settings_files: Vec::new(), backup: None, unread: Vec::new() }
+    }
+
+    /// Returns whether `[ROOT:][NAMESPACE/]NAME` may mean this cluster. A chart appends its name to that of the release.
+    pub fn is_named(&self, text: &str) -> bool {
+        let Some(name) = &self.name else { return false };
+        let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
+        [format!("/{name}"), format!("/{name}-{}", helm::CHART)].iter().any(|name| name.ends_with(&wanted))
+    }
+
+    fn from_object(object: &Object, origin: ClusterOrigin, file: &RepoPath) -> Self {
+        Self {
+            name: Some(qualified_name(object.id.namespace.as_deref(), &object.id.name)),
+            backup: Backup::read(&object.value["spec"]["backup"]).ok(),
+            ..Self::new(origin, file)
+        }
+    }
+}
+
+impl fmt::Display for UnmanagedCluster {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.name {
+            Some(name) => write!(f, "`{name}` from ")?,
+            None => f.write_str("the cluster from ")?,
+        }
+        match &self.origin {
+            ClusterOrigin::Chart(chart) => write!(f, "the Helm chart `{chart}` in")?,
+            ClusterOrigin::Values => f.write_str("the Helm values in")?,
+            ClusterOrigin::Template(template) if *template == self.file => f.write_str("the template")?,
+            ClusterOrigin::Template(template) => write!(f, "the template `{template}`, installed by")?,
+            ClusterOrigin::Component { field, owner, .. } => write!(f, "`{field}` of `{owner}` in")?,
+            ClusterOrigin::Manifest => f.write_str("the unreferenced manifest")?,
+        }
+        write!(f, " `{}`", self.file)?;
+
+        if self.settings_files.iter().any(|file| *file != self.file) {
+            let files: Vec<&str> = self.settings_files.iter().map(RepoPath::as_str).collect();
+            write!(f, " (backup settings: `{}`)", files.join("`, `"))?;
+        }
+        if !self.unread.is_empty() {
+            write!(f, " (not read: {})", self.unread.join(", "))?;
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn qualified_name(namespace: Option<&str>, name: &str) -> String {
+    namespace.map_or_else(|| name.to_owned(), |namespace| format!("{namespace}/{name}"))
+}
+
+impl SurveyedTree<'_> {
+    /// Returns the clusters outside `roots`.
+    pub(super) fn unmanaged_clusters(&self, roots: &[&Root]) -> anyhow::Result<Vec<UnmanagedCluster>> {
+        let in_roots: BTreeSet<&RepoPath> =
+            roots.iter().flat_map(|root| root.manifests.iter().chain(&root.cluster_manifests)).collect();
+        let mut clusters = self.component_clusters()?;
+        let mut sources = self.non_yaml_sources();
+
+        for (file, error) in &self.scan.clusters {
+            if in_roots.contains(file) || self.graph.is_included(file) || self.graph.is_patch(file) {
+                continue;
+            }
+            if error.is_some() || helm::chart_of_template(&self.scan, file).is_some() {
+                sources.push(file.clone());
+                continue;
+            }
+            let objects = parse_objects(&read_text(self.scan.files, file)?).into_iter().filter(Object::is_cluster);
+            clusters
+                .extend(objects.map(|object| UnmanagedCluster::from_object(&object, ClusterOrigin::Manifest, file)));
+        }
+
+        let mut chart_templates = Vec::new();
+        let mut scripts = Vec::new();
+        let mut charts = BTreeSet::new();
+        for file in sources {
+            let text = read_text(self.scan.files, &file)?;
+            if !defines_cluster(&text) {
+                scripts.extend(text.contains(helm::CHART).then_some(file));
+            } else if helm::chart_of_template(&self.scan, &file).is_some_and(|chart| charts.insert(chart)) {
+                // The values describe one cluster, so further templates of the chart have unknown settings.
+                chart_templates.push(file);
+            } else {
+                clusters.push(UnmanagedCluster::new(ClusterOrigin::Template(file.clone()), &file));
+            }
+        }
+
+        clusters.extend(helm::find_clusters(self, &chart_templates, &scripts)?);
+        Ok(clusters)
+    }
+
+    /// Returns whether a manifest is input to a chart or to a controller's component. Its folder is then no root.
+    pub(super) fn is_rendered_elsewhere(&self, file: &RepoPath) -> bool {
+        helm::chart_of_template(&self.scan, file).is_some()
+            || !self.graph.above(file).is_disjoint(&self.owners.components)
+    }
+
+    fn non_yaml_sources(&self) -> Vec<RepoPath> {
+        let types: BTreeSet<&str> = TEMPLATE_TYPES.split(' ').collect();
+        let files = self.scan.entries.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. }));
+        files
+            .filter(|(path, _)| path.rsplit(['.', '/']).next().is_some_and(|suffix| types.contains(suffix)))
+            .filter_map(|(path, _)| RepoPath::parse(path).ok())
+            .collect()
+    }
+
+    /// Returns the clusters in components that a controller adds to its build.
+    fn component_clusters(&self) -> anyhow::Result<Vec<UnmanagedCluster>> {
+        let mut clusters = Vec::new();
+        if self.owners.components.is_empty() {
+            return Ok(clusters);
+        }
+
+        let index = ResourceIndex::new(&self.graph, self.scan.clusters.iter().map(|(file, _)| file));
+        let cache = Cache::default();
+        for deployment in self.owners.all_deployments() {
+            let owner = &deployment.claim.owner;
+            let mut components = deployment.components();
+            let Some((field, files)) = components.find_map(|(field, component)| {
+                let files = index.resource_input(&component).files;
+                (!files.is_empty()).then_some((field, files))
+            }) else {
+                continue;
+            };
+
+            let root = deployment.folder.clone();
+            let origin = ClusterOrigin::Component { field: field.to_owned(), owner: owner.object.clone(), root };
+            let rendered = index.render(self.scan.files, &index.deployment_input(deployment), &cache)?;
+            for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster) {
+                if let Some(substitution) = &owner.substitutes {
+                    substitution.fill(&mut value);
+                }
+                let mut cluster = UnmanagedCluster::from_object(&Object::new(value), origin.clone(), &owner.file);
+                cluster.settings_files.extend(files.iter().cloned());
+                cluster.unread.extend((!rendered.is_exact).then(|| UNAPPLIED_PATCHES.to_owned()));
+                clusters.push(cluster);
+            }
+        }
+        Ok(clusters)
+    }
+}
+
+/// Returns whether a template has a cluster, as opposed to the definition of its kind.
+fn defines_cluster(text: &str) -> bool {
+    text.contains(PXC_KIND)
+        && text.split("\n---").any(|part| KIND_FIELD.is_match(part) && !part.contains("CustomResourceDefinition"))
+}
