@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 
 use super::base::BaseState;
+use super::instances::find_instances;
 use crate::cluster::Access;
 use crate::failure::{Failure, refused};
 use crate::model::backup::{Backup, Storage};
@@ -77,6 +78,14 @@ impl<'a> LiveBackups<'a> {
     /// Like [`Self::find`], but requires the cluster object: any other API server would also return an empty list.
     fn find_all(&self, cluster: &Cluster) -> anyhow::Result<Lookup<'_>> {
         let id = &cluster.id;
+        let built = &self.state.root(&id.root)?.built;
+        if !find_instances(cluster, built, self.state.inventory.installations(&id.root)).is_empty() {
+            let fact =
+                format!("`{}` is deployed several times, and leeward can read only one of these clusters", id.root);
+            let hint = "remove the storages, or their overlay, by hand once no Backup on any site names them";
+            return Ok(Lookup::Unknown(refused(fact).hint(hint)));
+        }
+
         match self.observation(id)?.map(|observation| &observation.state) {
             Some(Err(reason)) => unknown(id, reason),
             Some(Ok(live)) if writes_elsewhere(&live.backup()?, &cluster.backup) => {

@@ -157,4 +157,6 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     for pointer in ["/schedule", "/pitr", "/storages/old", "/storages/logs"] {
         assert_eq!(built.pointer(pointer), backup(OLD, "orders-${site}").pointer(pointer));
     }
+
+    assert_output(&run(&world, "plan --stage cleanup"), 3, &["backups-not-read", "deployed several times"]);
 }
