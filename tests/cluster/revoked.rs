@@ -80,6 +80,20 @@ impl Scene {
 }
 
 impl Scene {
+    /// Starts the API server of a second site, as context `us`.
+    fn start_site(&self, manifest: &str, access_key: &str) -> Setting {
+        let incident =
+            Incident { cluster: serde_json::from_str(manifest).unwrap(), collectors: Vec::new(), ..Incident::new() };
+        let site = incident.but(SECRET, json(200, &secret(access_key, "2026-11-22T08:00:00Z"))).setting();
+
+        let server = format!("clusters: [{{name: us, cluster: {{server: 'http://127.0.0.1:{}'}}}}, ", site.server.port);
+        let config = kubeconfig(self.setting.server.port, "{}")
+            .replace("clusters: [", &server)
+            .replace("contexts: [", "contexts: [{name: us, context: {cluster: us, user: u}}, ");
+        std::fs::write(self.setting.kubeconfig(), config).unwrap();
+        site
+    }
+
     /// Revokes the old key.
     fn revoked(&self) -> crate::world::Run {
         let kubeconfig = self.setting.kubeconfig();
@@ -214,23 +228,11 @@ fn the_old_key_stays_until_each_site_was_read() {
 
     scene.world.write("leeward.yaml", "version: 1\nclusters: {'us:pxc/cluster1': {context: us}}\n");
     scene.world.commit("name its context");
-    let start_site = |access_key| {
-        let incident =
-            Incident { cluster: serde_json::from_str(&manifest).unwrap(), collectors: Vec::new(), ..Incident::new() };
-        let site = incident.but(SECRET, json(200, &secret(access_key, "2026-11-22T08:00:00Z"))).setting();
 
-        let server = format!("clusters: [{{name: us, cluster: {{server: 'http://127.0.0.1:{}'}}}}, ", site.server.port);
-        let config = kubeconfig(scene.setting.server.port, "{}")
-            .replace("clusters: [", &server)
-            .replace("contexts: [", "contexts: [{name: us, context: {cluster: us, user: u}}, ");
-        std::fs::write(scene.setting.kubeconfig(), config).unwrap();
-        site
-    };
-
-    let _before = start_site(OLD);
+    let _before = scene.start_site(&manifest, OLD);
     scene.stays("still has the old key in context `us`");
 
-    let _after = start_site(NEW);
+    let _after = scene.start_site(&manifest, NEW);
     let run = scene.revoked();
     assert!(run.stdout.contains("No Secret of 2 clusters has it") && scene.is_over.load(SeqCst), "{run:?}");
 }
@@ -249,4 +251,25 @@ fn one_api_server_does_not_vouch_for_a_folder_that_two_sites_deploy() {
     scene.world.commit("deploy twice");
 
     scene.stays("`pxc` is deployed 2 times, and leeward found 1");
+}
+
+#[test]
+fn a_named_site_is_checked_even_if_git_does_not_show_it() {
+    let scene = Scene::of(|_| {});
+    let manifest = scene.world.read("pxc/cluster.yaml").replace("\"bucket\":\"", "\"bucket\":\"us-");
+    let _site = scene.start_site(&manifest, OLD);
+    let kubeconfig = scene.setting.kubeconfig();
+
+    let command = ["key", "--credentials", "../new.env", "--storage", "minio-a", "--revoke", "--context", "here,us"];
+    let run = scene.world.leeward_with(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
+    assert!(run.code == 3 && run.stderr.contains("still has the old key in context `us`"), "{run:?}");
+}
+
+#[test]
+fn the_old_key_stays_while_discovery_skips_a_folder_with_a_cluster() {
+    let scene = Scene::of(|_| {});
+    scene.world.write("us/kustomization.yaml", "resources: [../pxc/cluster.yaml, 'https://git.example/base']\n");
+    scene.world.commit("add a site with a remote base");
+
+    scene.stays("a cluster that Git has may still use the old key: `us`");
 }

@@ -50,8 +50,14 @@ impl LiveState {
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
     pub(super) fn read(args: &KeyArgs, inventory: &Inventory, subject: &Subject) -> anyhow::Result<Self> {
-        let mut reader =
-            Reader { args, inventory, clients: BTreeMap::new(), uids: BTreeSet::new(), live: Self::default() };
+        let mut reader = Reader {
+            args,
+            inventory,
+            endpoint: &subject.endpoint,
+            clients: BTreeMap::new(),
+            uids: BTreeSet::new(),
+            live: Self::default(),
+        };
 
         for (cluster, storages) in &subject.clusters {
             let rotated = storages.iter().filter_map(Storage::credentials_secret).map(str::to_owned).collect();
@@ -76,6 +82,7 @@ impl LiveState {
 struct Reader<'a> {
     args: &'a KeyArgs,
     inventory: &'a Inventory,
+    endpoint: &'a str,
     clients: BTreeMap<Option<String>, Rc<KubeClient>>,
     /// The cluster objects that are assigned already. Two contexts can lead to one API server.
     uids: BTreeSet<String>,
@@ -88,30 +95,27 @@ impl Reader<'_> {
         let fact = if accesses.is_empty() { "no --context" } else { "it is in none of the clusters that were read" };
         let mut reason = refused(fact).hint("--context NAME,OTHER");
         let mut found = Vec::new();
+        let mut unidentified = Vec::new();
 
         for access in accesses {
             let client = self.connect(&access)?;
             let Some(namespace) = &id.namespace else { break };
             let Some((state, backups)) = subject::read(&client, namespace, &id.name)? else { continue };
 
-            if let Err(mismatch) = check_identity(&self.inventory.fleet, id, &client, &state) {
-                reason = mismatch.to_failure(id, &client.describe());
-                self.live.mismatched.insert(id.clone());
-            } else if state.meta.uid.is_empty() || self.uids.insert(state.meta.uid.clone()) {
-                let spec = state.backup()?;
-                found.push(LiveCluster {
-                    client,
-                    state,
-                    spec,
-                    backups,
-                    rotated: rotated.clone(),
-                    secrets: BTreeMap::new(),
-                });
-            }
-        }
+            let identity = check_identity(&self.inventory.fleet, id, &client, &state);
+            let spec = state.backup()?;
+            let cluster =
+                LiveCluster { client, state, spec, backups, rotated: rotated.clone(), secrets: BTreeMap::new() };
 
-        if reads_secrets(self.args) {
-            found.iter_mut().for_each(LiveCluster::read_secrets);
+            if let Err(mismatch) = identity {
+                reason = mismatch.to_failure(id, &cluster.client.describe());
+                self.live.mismatched.insert(id.clone());
+
+                let uses_endpoint = cluster.spec.storages.values().any(|storage| storage.endpoint() == self.endpoint);
+                unidentified.extend((uses_endpoint && !mismatch.is_certain()).then_some(cluster));
+            } else if cluster.state.meta.uid.is_empty() || self.uids.insert(cluster.state.meta.uid.clone()) {
+                found.push(cluster);
+            }
         }
 
         let expected = self.inventory.count_deployments(id);
@@ -124,6 +128,13 @@ impl Reader<'_> {
                 });
             }
             self.live.unread.insert(id.clone(), reason);
+        } else {
+            // These do not stand in for the cluster, but may be further deployments of it that Git does not show.
+            found.append(&mut unidentified);
+        }
+
+        if reads_secrets(self.args) {
+            found.iter_mut().for_each(LiveCluster::read_secrets);
         }
         self.live.found.insert(id.clone(), found);
         Ok(())
