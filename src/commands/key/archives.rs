@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use secrecy::SecretString;
 use serde_json::json;
 
-use super::inventory::Inventory;
+use super::git_state::GitState;
 use super::live::{LiveCluster, LiveState};
 use super::places::{Subject, place, places, target_storage};
 use super::secrets;
@@ -47,17 +47,12 @@ pub(super) struct Archives {
 
 impl Archives {
     /// Collects the folders. A Secret that holds one of `access_keys` counts like those that get the new key.
-    pub(super) fn find(
-        inventory: &Inventory,
-        subject: &Subject,
-        live: &LiveState,
-        access_keys: &[SecretString],
-    ) -> Self {
+    pub(super) fn find(git: &GitState, subject: &Subject, live: &LiveState, access_keys: &[SecretString]) -> Self {
         let mut archives = Self::default();
         for cluster in live.clusters() {
             archives.add_live(subject, cluster, access_keys);
         }
-        archives.add_copies(inventory, subject);
+        archives.add_copies(git, subject);
 
         let configured: BTreeSet<String> = subject.places.iter().map(Place::path).collect();
         archives.folders.retain(|path, _| {
@@ -95,14 +90,14 @@ impl Archives {
         }
     }
 
-    fn add_copies(&mut self, inventory: &Inventory, subject: &Subject) {
+    fn add_copies(&mut self, git: &GitState, subject: &Subject) {
         for (cluster, storages) in &subject.clusters {
             let folder = match &cluster.id.namespace {
                 Some(namespace) => format!("copies/{namespace}/{}", cluster.id.name),
                 None => "copies".to_owned(),
             };
 
-            for (name, entry) in inventory.known.targets(cluster) {
+            for (name, entry) in git.known.targets(cluster) {
                 let Ok(Target::S3(target)) = entry.target(name, WrittenAs::Fields) else { continue };
                 let copies = target_storage(name, &target, &folder);
                 let uses_key =

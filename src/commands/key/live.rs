@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::inventory::Inventory;
+use super::git_state::GitState;
 use super::places::Subject;
 use crate::cli::KeyArgs;
 use crate::cluster::{Access, Cluster as KubeClient, How, Wanted};
@@ -49,10 +49,10 @@ impl LiveState {
     ///
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
-    pub(super) fn read(args: &KeyArgs, inventory: &Inventory, subject: &Subject) -> anyhow::Result<Self> {
+    pub(super) fn read(args: &KeyArgs, git: &GitState, subject: &Subject) -> anyhow::Result<Self> {
         let mut reader = Reader {
             args,
-            inventory,
+            git,
             endpoint: &subject.endpoint,
             clients: BTreeMap::new(),
             uids: BTreeSet::new(),
@@ -81,7 +81,7 @@ impl LiveState {
 
 struct Reader<'a> {
     args: &'a KeyArgs,
-    inventory: &'a Inventory,
+    git: &'a GitState,
     endpoint: &'a str,
     clients: BTreeMap<Option<String>, Rc<KubeClient>>,
     /// The cluster objects that are assigned already. Two contexts can lead to one API server.
@@ -102,7 +102,7 @@ impl Reader<'_> {
             let Some(namespace) = &id.namespace else { break };
             let Some((state, backups)) = subject::read(&client, namespace, &id.name)? else { continue };
 
-            let identity = check_identity(&self.inventory.fleet, id, &client, &state);
+            let identity = check_identity(&self.git.fleet, id, &client, &state);
             let spec = state.backup()?;
             let cluster =
                 LiveCluster { client, state, spec, backups, rotated: rotated.clone(), secrets: BTreeMap::new() };
@@ -118,15 +118,8 @@ impl Reader<'_> {
             }
         }
 
-        let expected = self.inventory.count_deployments(id);
-        if found.len() < expected {
-            if !found.is_empty() {
-                let fact = format!("`{}` is deployed {expected} times, and leeward found {}", id.root, found.len());
-                reason = refused(fact).hint(match self.inventory.fleet.config().context(id) {
-                    Some(_) => "remove the cluster's `context` from leeward.yaml, and name each site with --context",
-                    None => "--context NAME,OTHER",
-                });
-            }
+        let gap = if found.is_empty() { Some(reason) } else { self.check_count(id, found.len()).err() };
+        if let Some(reason) = gap {
             self.live.unread.insert(id.clone(), reason);
         } else {
             // These do not stand in for the cluster, but may be further deployments of it that Git does not show.
@@ -140,6 +133,23 @@ impl Reader<'_> {
         Ok(())
     }
 
+    /// Checks that a cluster was found as often as it is deployed.
+    fn check_count(&self, id: &ClusterId, found: usize) -> Result<(), Failure> {
+        let Some(expected) = self.git.count_deployments(id) else {
+            let failure = refused(format!("Git does not show to how many sites `{}` is deployed", id.root));
+            return Err(failure.hint("check each site yourself, and disable the key with mc"));
+        };
+        if found >= expected {
+            return Ok(());
+        }
+
+        let fact = format!("`{}` is deployed {expected} times, and leeward found {found}", id.root);
+        Err(refused(fact).hint(match self.git.fleet.config().context(id) {
+            Some(_) => "remove the cluster's `context` from leeward.yaml, and name each site with --context",
+            None => "--context NAME,OTHER",
+        }))
+    }
+
     /// Returns the API servers that may run a cluster. The current context counts only with `--kubeconfig`.
     fn list_accesses(&self, id: &ClusterId) -> Vec<Access> {
         let named = self.args.context.iter().map(Some).chain(self.args.context.is_empty().then_some(None));
@@ -147,7 +157,7 @@ impl Reader<'_> {
 
         let mut seen = BTreeSet::new();
         flags
-            .map(|flags| access_for(self.inventory.fleet.config(), id, &flags))
+            .map(|flags| access_for(self.git.fleet.config(), id, &flags))
             .filter(|access| access.is_named() && seen.insert(access.context.clone()))
             .collect()
     }

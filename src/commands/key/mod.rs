@@ -3,8 +3,9 @@
 
 mod archives;
 mod file;
-mod inventory;
+mod git_state;
 mod live;
+mod outsiders;
 mod places;
 mod publish;
 mod revoke;
@@ -30,7 +31,7 @@ use crate::model::shell::quoted;
 use crate::report::{KeyCall, KeyPlace, KeyReport};
 use crate::s3::{Admin, Keys, policy};
 use archives::Archives;
-use inventory::Inventory;
+use git_state::GitState;
 use live::LiveState;
 use places::Subject;
 use secrets::CurrentKeys;
@@ -54,32 +55,27 @@ struct Run<'a> {
 
 /// Runs the verb.
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
-    let (subject, inventory) = places::find(args)?;
+    let (subject, git) = places::find(args)?;
     let admin = args.admin_credentials.as_deref().map(files::keys).transpose()?.or_else(files::keys_of_minio);
     let found = file::read(&args.credentials)?;
 
-    let live = inventory.as_ref().map(|git| LiveState::read(args, git, &subject)).transpose()?.unwrap_or_default();
+    let live = git.as_ref().map(|git| LiveState::read(args, git, &subject)).transpose()?.unwrap_or_default();
     let current = if args.read_secrets { CurrentKeys::collect(&live) } else { CurrentKeys::default() };
 
     let mut access_keys = file::recorded_old(&args.credentials);
     access_keys.extend(current.keys.iter().chain(found.as_ref().map(|keys| &keys.access)).cloned());
-    let archives = inventory.as_ref().map(|git| Archives::find(git, &subject, &live, &access_keys)).unwrap_or_default();
+    let archives = git.as_ref().map(|git| Archives::find(git, &subject, &live, &access_keys)).unwrap_or_default();
 
     let run = Run { args, subject: &subject, live, archives, current, admin, now };
     if args.revoke {
         return Ok(Answer::of(&run.revoke(found)?, format));
     }
-    run.provide_key(found, inventory.as_ref(), format)
+    run.provide_key(found, git.as_ref(), format)
 }
 
 impl Run<'_> {
     /// Makes a key unless one was found, tests it, and reports how to store it.
-    fn provide_key(
-        &self,
-        found: Option<Keys>,
-        inventory: Option<&Inventory>,
-        format: Format,
-    ) -> anyhow::Result<Answer> {
+    fn provide_key(&self, found: Option<Keys>, git: Option<&GitState>, format: Format) -> anyhow::Result<Answer> {
         let path = &self.args.credentials;
         let mut is_made = found.is_none();
         let keys = found.map_or_else(|| self.made(), Ok)?;
@@ -116,9 +112,9 @@ impl Run<'_> {
 
         let excused = self.excuse_unused(&mut trials);
         let mut report = self.report(is_made, &trials);
-        if let (Some(true), Some(inventory)) = (report.works, inventory) {
+        if let (Some(true), Some(git)) = (report.works, git) {
             report.warnings = [excused, self.list_warnings()].concat();
-            report.deliveries = self.plan_deliveries(inventory, &keys)?;
+            report.deliveries = self.plan_deliveries(git, &keys)?;
 
             if let Err(advice) = spelling::check(path, &keys) {
                 notes.push(format!("commands would not read the tested key from `{}`: {advice}", path.display()));

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use super::inventory::Inventory;
+use super::git_state::GitState;
+use super::outsiders::{Outsider, Scope};
 use super::sharing::{self, SecretRef};
 use crate::cli::KeyArgs;
 use crate::commands::files::certificates;
@@ -31,7 +32,7 @@ pub(super) struct Subject {
     pub(super) clusters: Vec<(Cluster, Vec<Storage>)>,
     /// How they are called.
     pub(super) shown: Vec<String>,
-    /// The folders that cannot be read, which may have more clusters, and why.
+    /// A message for each folder or cluster that may use the key and cannot be checked.
     pub(super) unread: Vec<String>,
     /// Host and port of the server as Git names it.
     pub(super) endpoint: String,
@@ -50,18 +51,18 @@ impl Subject {
     }
 
     /// Adds the storages that share a Secret with the selected ones. If one is on another server, the Secret has a conflict.
-    fn add_sharing_storages(&mut self, inventory: &Inventory) -> Result<(), Failure> {
+    fn add_sharing_storages(&mut self, git: &GitState) -> Result<(), Failure> {
         let selected = self.clusters.clone();
         let mut positions: BTreeMap<_, _> = selected.iter().map(|(cluster, _)| &cluster.id).zip(0..).collect();
 
-        for group in sharing::find_groups(inventory, &selected) {
+        for group in sharing::find_groups(git, &selected) {
             let (local, foreign): (Vec<_>, Vec<_>) =
                 group.into_iter().partition(|reader| reader.storage.endpoint() == self.endpoint);
             let conflict = foreign.first().map(|reader| {
                 format!(
                     "storage `{}` of {} would get the key too, but it is on {}, where the key was not tested: give it a Secret of its own",
                     reader.storage.name,
-                    inventory.known.shown(&reader.cluster.id),
+                    git.known.shown(&reader.cluster.id),
                     reader.storage.endpoint()
                 )
             });
@@ -71,7 +72,7 @@ impl Subject {
 
                 let position = *positions.entry(&reader.cluster.id).or_insert(self.clusters.len());
                 if position == self.clusters.len() {
-                    let shown = inventory.known.shown(&reader.cluster.id);
+                    let shown = git.known.shown(&reader.cluster.id);
                     self.added.push(shown.clone());
                     self.shown.push(shown);
                     self.clusters.push((reader.cluster.clone(), Vec::new()));
@@ -89,6 +90,32 @@ impl Subject {
         Ok(())
     }
 
+    /// Adds the folders of an outsider that may share a Secret, and records if its use of the key cannot be checked.
+    fn add_outsider(&mut self, outsider: &Outsider) {
+        let name = &outsider.description;
+        let Some(backup) = &outsider.backup else {
+            self.unread.push(format!("leeward cannot read the backup settings of {name}"));
+            return;
+        };
+
+        let storages: Vec<_> = backup.storages.values().filter(|storage| storage.endpoint() == self.endpoint).collect();
+        let is_checked = matches!(outsider.scope, Scope::Root(_))
+            && self.secrets().any(|(cluster, _)| outsider.scope.includes(cluster));
+        if !storages.is_empty() && !is_checked {
+            self.unread.push(format!("{name} uses the same endpoint, and leeward cannot check it"));
+        }
+
+        for storage in storages {
+            let secret = storage.credentials_secret();
+            if self.secrets().any(|(cluster, name)| secret == Some(name) && outsider.scope.includes(cluster)) {
+                match places(storage, backup) {
+                    Ok(places) => places.into_iter().for_each(|place| self.add(place)),
+                    Err(failure) => self.unread.push(format!("{name}: {}", failure.fact)),
+                }
+            }
+        }
+    }
+
     /// Adds a place, once.
     fn add(&mut self, place: Place) {
         if !self.places.contains(&place) {
@@ -101,8 +128,8 @@ impl Subject {
 ///
 /// # Errors
 /// Refuses an unknown storage, and one without keys.
-pub(super) fn find(args: &KeyArgs) -> anyhow::Result<(Subject, Option<Inventory>)> {
-    let (mut subject, inventory) = if let (Some(name), Some(bucket), Some(endpoint)) =
+pub(super) fn find(args: &KeyArgs) -> anyhow::Result<(Subject, Option<GitState>)> {
+    let (mut subject, git) = if let (Some(name), Some(bucket), Some(endpoint)) =
         (&args.to, &args.bucket, &args.endpoint)
     {
         let path = args.prefix.as_ref().map_or_else(|| bucket.clone(), |prefix| format!("{bucket}/{prefix}"));
@@ -110,11 +137,15 @@ pub(super) fn find(args: &KeyArgs) -> anyhow::Result<(Subject, Option<Inventory>
         let place = Place::parse(&url, args.region.as_deref().unwrap_or(DEFAULT_REGION), Trust::Machine)?;
         (Subject { name: name.clone(), places: vec![place], ..Subject::default() }, None)
     } else {
-        let inventory = Inventory::read(args)?;
-        let known = &inventory.known;
+        let git = GitState::read(args)?;
+        let known = &git.known;
         let mut subject = args.to.as_ref().map_or_else(|| of_storage(args, known), |to| of_target(args, known, to))?;
-        subject.add_sharing_storages(&inventory)?;
-        (Subject { unread: inventory.unread.clone(), ..subject }, Some(inventory))
+        subject.add_sharing_storages(&git)?;
+        subject.unread.clone_from(&git.unread);
+        for outsider in &git.outsiders {
+            subject.add_outsider(outsider);
+        }
+        (subject, Some(git))
     };
 
     let pem = certificates(args.ca_file.as_deref())?;
@@ -134,7 +165,7 @@ pub(super) fn find(args: &KeyArgs) -> anyhow::Result<(Subject, Option<Inventory>
             return Err(refused(fact).hint("--ca-file FILE").into());
         }
     }
-    Ok((subject, inventory))
+    Ok((subject, git))
 }
 
 /// Returns the clusters that flags name, or all.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Run;
-use super::inventory::Inventory;
+use super::git_state::GitState;
 use super::sharing::SecretRef;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
@@ -13,21 +13,21 @@ use crate::survey::SecretLookup;
 
 impl Run<'_> {
     /// Returns the commands or the advice for each Secret.
-    pub(super) fn plan_deliveries(&self, inventory: &Inventory, keys: &Keys) -> anyhow::Result<Vec<Delivery>> {
+    pub(super) fn plan_deliveries(&self, git: &GitState, keys: &Keys) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
         let key_file = self.args.credentials.canonicalize().unwrap_or_else(|_| self.args.credentials.clone());
         let kubeconfig = self.args.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
         let kubeconfig = kubeconfig.as_ref().map(|file| file.to_string_lossy());
 
         let ids = self.subject.clusters.iter().map(|(cluster, _)| &cluster.id);
-        let unconfigured = ids.filter(|id| inventory.fleet.config().context(id).is_none());
+        let unconfigured = ids.filter(|id| git.fleet.config().context(id).is_none());
         let has_several_roots = unconfigured.map(|id| &id.root).collect::<BTreeSet<_>>().len() > 1;
 
         let mut deliveries = Vec::new();
         for (cluster, secret) in self.subject.secrets() {
             let id = &cluster.id;
             let mut others = cluster.backup.storages.values().filter_map(Storage::credentials_secret);
-            let like = others.find_map(|name| match inventory.sources.find(id, name) {
+            let like = others.find_map(|name| match git.sources.find(id, name) {
                 SecretLookup::Found(source) => Some(source),
                 SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
             });
@@ -38,13 +38,13 @@ impl Run<'_> {
                 secret,
                 keys: &key_file.to_string_lossy(),
                 has_token: keys.token.is_some(),
-                context: self.choose_context(inventory, id, has_several_roots),
+                context: self.choose_context(git, id, has_several_roots),
                 kubeconfig: kubeconfig.as_deref(),
-                sealing: &inventory.sources.find_sealing(id),
+                sealing: &git.sources.find_sealing(id),
                 like: like.as_deref(),
-                exists: &|file| inventory.paths.contains(file.as_str()),
+                exists: &|file| git.paths.contains(file.as_str()),
             };
-            let mut delivery = request.delivery(&inventory.sources.find(id, secret));
+            let mut delivery = request.delivery(&git.sources.find(id, secret));
 
             if let Some(conflict) =
                 self.subject.conflicts.get(&SecretRef { cluster: id.clone(), name: secret.to_owned() })
@@ -65,15 +65,10 @@ impl Run<'_> {
     }
 
     /// Returns the context for a cluster's commands. `has_several_roots` counts the roots without a configured context.
-    fn choose_context<'a>(
-        &'a self,
-        inventory: &'a Inventory,
-        id: &ClusterId,
-        has_several_roots: bool,
-    ) -> KubeContext<'a> {
-        let config = inventory.fleet.config();
+    fn choose_context<'a>(&'a self, git: &'a GitState, id: &ClusterId, has_several_roots: bool) -> KubeContext<'a> {
+        let config = git.fleet.config();
         match self.live.found.get(id).map(Vec::as_slice).unwrap_or_default() {
-            _ if inventory.count_deployments(id) > 1 => return KubeContext::Unknown,
+            _ if git.count_deployments(id) != Some(1) => return KubeContext::Unknown,
             [live] => return live.client.context().map_or(KubeContext::Current, KubeContext::Named),
             [] if !self.live.mismatched.contains(id) => {}
             _ => return KubeContext::Unknown,
@@ -81,7 +76,7 @@ impl Run<'_> {
 
         match (config.context(id), self.args.context.as_slice()) {
             (Some(configured), _) => KubeContext::Named(configured),
-            _ if inventory.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
+            _ if git.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
             (None, []) => KubeContext::Current,
             (None, [only]) if !has_several_roots => KubeContext::Named(only),
             (None, _) => KubeContext::Unknown,

@@ -69,7 +69,7 @@ impl Run<'_> {
     pub(super) fn check_clusters(&self, old: &[SecretString], new_key: &Keys) -> Result<Vec<String>, Failure> {
         if let Some(reason) = self.subject.unread.first() {
             let failure = refused(format!("a cluster that Git has may still use the old key: {reason}"));
-            return Err(failure.hint("fix or remove that folder, or check it and disable the key with mc"));
+            return Err(failure.hint("check that cluster yourself, and disable the key with mc"));
         }
 
         let mut checked = Vec::new();

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::inventory::Inventory;
+use super::git_state::GitState;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::publish::storage_id;
@@ -25,17 +25,14 @@ pub(super) struct Reader<'a> {
 }
 
 /// Returns groups of storages that always have the same key. Each group has at least one of the selected storages.
-pub(super) fn find_groups<'a>(
-    inventory: &'a Inventory,
-    selected: &'a [(Cluster, Vec<Storage>)],
-) -> Vec<Vec<Reader<'a>>> {
+pub(super) fn find_groups<'a>(git: &'a GitState, selected: &'a [(Cluster, Vec<Storage>)]) -> Vec<Vec<Reader<'a>>> {
     let mut readers = Vec::new();
     for (cluster, storages) in selected {
-        readers.extend(storages.iter().filter_map(|storage| Reader::new(inventory, cluster, storage)));
+        readers.extend(storages.iter().filter_map(|storage| Reader::new(git, cluster, storage)));
     }
     let selected_count = readers.len();
-    for cluster in &inventory.known.clusters {
-        readers.extend(cluster.backup.storages.values().filter_map(|storage| Reader::new(inventory, cluster, storage)));
+    for cluster in &git.known.clusters {
+        readers.extend(cluster.backup.storages.values().filter_map(|storage| Reader::new(git, cluster, storage)));
     }
 
     let mut by_source: BTreeMap<String, Vec<usize>> = BTreeMap::new();
@@ -56,7 +53,7 @@ pub(super) fn find_groups<'a>(
             let Some(reader) = remaining.remove(&index) else { continue };
             pending.extend(reader.source.as_ref().and_then(|source| by_source.remove(source)).unwrap_or_default());
 
-            let is_linked = |other: &usize| remaining.get(other).is_none_or(|other| reader.may_share(other, inventory));
+            let is_linked = |other: &usize| remaining.get(other).is_none_or(|other| reader.may_share(other, git));
             pending.extend(by_name.entry(reader.qualified_name()).or_default().extract_if(.., is_linked));
             group.push(reader);
         }
@@ -66,9 +63,9 @@ pub(super) fn find_groups<'a>(
 }
 
 impl<'a> Reader<'a> {
-    fn new(inventory: &Inventory, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
+    fn new(git: &GitState, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
         let name = storage.credentials_secret().filter(|_| storage.kind() == "s3")?;
-        let source = match inventory.sources.find(&cluster.id, name) {
+        let source = match git.sources.find(&cluster.id, name) {
             SecretLookup::Found(source) => Some(storage_id(&source)),
             SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
         };
@@ -86,8 +83,8 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns whether two Secrets with the same namespace and name may be one object. Two known sources decide by themselves.
-    fn may_share(&self, other: &Self, inventory: &Inventory) -> bool {
+    fn may_share(&self, other: &Self, git: &GitState) -> bool {
         (self.source.is_none() || other.source.is_none())
-            && inventory.sources.may_share_site(&self.cluster.id, &other.cluster.id)
+            && git.sources.may_share_site(&self.cluster.id, &other.cluster.id)
     }
 }

@@ -451,3 +451,21 @@ fn no_refresh_is_printed_if_the_operator_would_ignore_it() {
         assert_contains(delivery["note"].as_str().unwrap(), field);
     }
 }
+
+#[test]
+fn the_key_covers_further_installations_and_helm_releases() {
+    let sites = TwoSites::new();
+    sites.0.replace("eu/db.yaml", "backups/eu", "backups/${SITE}");
+    for site in ["eu", "uk"] {
+        sites.deploy(site, "db", json!({"path": "eu", "postBuild": {"substitute": {"SITE": site}}}));
+    }
+    assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/uk"]);
+
+    let release = json!({
+        "apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease", "metadata": {"name": "second"},
+        "spec": {"chart": {"spec": {"chart": "pxc-db"}}, "values": cluster("second", "helm")["spec"]},
+    });
+    sites.add("eu", "release", &release);
+    assert_eq!(sites.folders_of_eu(), ["backups/eu", "backups/uk", "backups/helm"]);
+    assert_contains(&sites.run(&[]).stderr, "uses the same endpoint, and leeward cannot check it");
+}

@@ -1,7 +1,8 @@
 //! The facts that `key` needs from Git: the clusters, their sites and the sources of their Secrets.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use super::outsiders::{Outsider, find_outsiders};
 use crate::build::Choice;
 use crate::cli::{BuilderArgs, KeyArgs};
 use crate::commands::builder::{builder, built};
@@ -9,14 +10,10 @@ use crate::commands::known::Known;
 use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::model::cluster::ClusterId;
-use crate::model::path::RepoPath;
 use crate::recovery::{config_in, load_fleet};
-use crate::survey::{Root, SecretSources, SecretTree, SurveyedTree};
+use crate::survey::{Inventory, Root, SecretSources, SecretTree, SurveyedTree};
 
-/// The findings about folders whose clusters discovery does not return.
-const SKIPPED_FOLDERS: [&str; 2] = ["kustomization-unreadable", "root-left-out"];
-
-pub(super) struct Inventory {
+pub(super) struct GitState {
     pub(super) known: Known,
     pub(super) fleet: Fleet,
     pub(super) sources: SecretSources,
@@ -24,10 +21,11 @@ pub(super) struct Inventory {
     pub(super) unread: Vec<String>,
     /// Every file of the repository.
     pub(super) paths: BTreeSet<String>,
-    roots: BTreeMap<RepoPath, Root>,
+    pub(super) outsiders: Vec<Outsider>,
+    inventory: Inventory,
 }
 
-impl Inventory {
+impl GitState {
     pub(super) fn read(args: &KeyArgs) -> anyhow::Result<Self> {
         let known = Known::read(&args.repo, args.base.as_deref())?;
         let repository = Repository::open(&args.repo)?;
@@ -35,11 +33,12 @@ impl Inventory {
         let paths = tree.walk()?;
         let surveyed = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
         let deployed = surveyed.deployed()?;
+        let inventory = surveyed.inventory(&[])?;
 
         let broken =
             known.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
-        let skipped = surveyed.survey()?.findings.into_iter().filter(|finding| SKIPPED_FOLDERS.contains(&finding.id));
-        let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.fact)).collect();
+        let skipped = inventory.survey.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
+        let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.fact.clone())).collect();
 
         let config = config_in(&tree)?.unwrap_or_default();
         let ids = known.clusters.iter().map(|cluster| &cluster.id);
@@ -59,14 +58,18 @@ impl Inventory {
             build: &build,
         })?;
 
-        let roots: BTreeMap<_, _> = deployed.into_iter().map(|root| (root.path.clone(), root)).collect();
+        let outsiders = find_outsiders(&tree, &inventory, &builder);
         let fleet = load_fleet(&tree, &builder, config)?;
         let paths = paths.iter().map(|(path, _)| path.clone()).collect();
-        Ok(Self { known, fleet, sources, unread, paths, roots })
+        Ok(Self { known, fleet, sources, unread, paths, outsiders, inventory })
     }
 
     /// Returns how many live clusters a cluster of Git stands for: several sites can deploy one folder.
-    pub(super) fn count_deployments(&self, cluster: &ClusterId) -> usize {
-        self.roots.get(&cluster.root).map_or(1, |root| 1 + root.other_owners.len())
+    /// Returns `None` if an `ApplicationSet` generates any number of them.
+    pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
+        let installations = self.inventory.installations(&cluster.root);
+        let distinct: BTreeSet<_> = installations.iter().map(|one| (&one.site, &one.owner.object)).collect();
+
+        installations.iter().all(|one| !one.is_template).then_some(distinct.len().max(1))
     }
 }

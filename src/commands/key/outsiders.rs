@@ -1,0 +1,70 @@
+//! Clusters that can depend on a key although leeward cannot select them: those from Helm or templates, those in folders
+//! without a known controller, and further installations of a root.
+
+use crate::build::Builder;
+use crate::commands::builder::clusters_of;
+use crate::kustomize::files::Files;
+use crate::model::backup::Backup;
+use crate::model::cluster::Cluster;
+use crate::model::path::RepoPath;
+use crate::survey::{ClusterOrigin, Inventory, Root};
+
+pub(super) struct Outsider {
+    pub(super) description: String,
+    /// The backup settings, if they can be read.
+    pub(super) backup: Option<Backup>,
+    pub(super) scope: Scope,
+}
+
+/// The selectable clusters with which an outsider may share a Secret.
+pub(super) enum Scope {
+    /// Those of this root, which it is an installation of. `--revoke` can find it through them.
+    Root(RepoPath),
+    /// Those of this namespace, or all if it is unknown.
+    Namespace(Option<String>),
+}
+
+impl Scope {
+    pub(super) fn includes(&self, cluster: &Cluster) -> bool {
+        match self {
+            Self::Root(root) => cluster.id.root == *root,
+            Self::Namespace(namespace) => namespace.as_deref().is_none_or(|name| cluster.id.may_be_in(name)),
+        }
+    }
+}
+
+pub(super) fn find_outsiders(files: &dyn Files, inventory: &Inventory, builder: &Builder) -> Vec<Outsider> {
+    let mut outsiders = Vec::new();
+    let mut add_root = |root: &Root, scope: fn(&Cluster) -> Scope| match clusters_of(files, root, builder) {
+        Ok(clusters) => outsiders.extend(clusters.into_iter().map(|cluster| Outsider {
+            description: format!("`{}`", cluster.id),
+            scope: scope(&cluster),
+            backup: Some(cluster.backup),
+        })),
+        Err(_) => outsiders.push(Outsider {
+            description: format!("the cluster in `{}`", root.path),
+            scope: Scope::Namespace(None),
+            backup: None,
+        }),
+    };
+
+    for root in &inventory.unowned {
+        add_root(root, |cluster| Scope::Namespace(cluster.id.namespace.clone()));
+    }
+    for root in &inventory.survey.roots {
+        for owner in &root.other_owners {
+            let installed = Root { owner: Some(owner.clone()), other_owners: Vec::new(), ..root.clone() };
+            add_root(&installed, |cluster| Scope::Root(cluster.id.root.clone()));
+        }
+    }
+
+    for cluster in inventory.unmanaged.iter().filter(|cluster| cluster.origin != ClusterOrigin::Manifest) {
+        let namespace = cluster.name.as_deref().and_then(|name| Some(name.split_once('/')?.0.to_owned()));
+        outsiders.push(Outsider {
+            description: cluster.to_string(),
+            backup: cluster.backup.clone(),
+            scope: Scope::Namespace(namespace),
+        });
+    }
+    outsiders
+}
