@@ -8,14 +8,20 @@ use crate::fleet::Fleet;
 use crate::git::Tree;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::Config;
-use crate::survey;
+use crate::survey::SurveyedTree;
 
 /// Builds every root that has a cluster. A root that does not build makes the fleet incomplete.
 ///
 /// # Errors
 /// Fails if Git cannot be read.
 pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow::Result<Fleet> {
-    let roots = survey::survey(tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
+    let files = tree.walk()?;
+    let surveyed = SurveyedTree::read(tree, &files, &tree.remote_addresses()?)?;
+    let survey = surveyed.survey()?;
+    // A controller that is configured elsewhere may deploy these roots to another site.
+    let mut roots = surveyed.unowned_roots(&survey)?;
+    roots.extend(survey.roots);
+
     let paths: BTreeSet<_> = roots.iter().map(|root| root.path.clone()).collect();
     // These builds are not part of the command's result, so its report does not list them.
     let builder = builder.twin();
@@ -38,7 +44,7 @@ pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow:
 impl BaseState<'_> {
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
     pub(super) fn fleet(&self) -> anyhow::Result<Fleet> {
-        let mut fleet = if self.is_whole {
+        let mut fleet = if self.is_whole && self.inventory.unowned.is_empty() {
             Fleet::new(self.config.clone())
         } else {
             load_fleet(&self.repository.tree(&self.base.commit)?, self.builder, self.config.clone())?

@@ -248,6 +248,11 @@ fn the_flux_kustomization_identifies_clusters_with_identical_storages() {
 
     sites.run(0, "backups --cluster eu:shop/db --context eu");
     sites.run(3, "backups --cluster us:shop/db --context eu");
+
+    // A site still counts if its controller is configured in another repository.
+    sites.world.git(&["rm", "-q", "flux/eu.yaml"]);
+    sites.world.commit("Move one Kustomization elsewhere");
+    sites.run(3, "backups --cluster us:shop/db --context eu");
 }
 
 #[test]

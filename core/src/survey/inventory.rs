@@ -73,7 +73,7 @@ impl SurveyedTree<'_> {
 
     /// Returns the kustomizations outside the survey that have a cluster, if nothing includes them or an
     /// `ApplicationSet` deploys them.
-    fn unowned_roots(&self, survey: &Survey) -> anyhow::Result<Vec<Root>> {
+    pub fn unowned_roots(&self, survey: &Survey) -> anyhow::Result<Vec<Root>> {
         let deployed: BTreeSet<&RepoPath> =
             self.owners.all_deployments().map(|deployment| &deployment.folder).collect();
         let mut folders: BTreeSet<RepoPath> =
