@@ -29,7 +29,8 @@ const CONFLICTS: [(&[&str], &str, &str); 14] = [
 ];
 
 /// Verbs, their flags, and the flags of which they need one. The error names the first of those.
-const NEEDS: [(&[&str], &[&str], &[&str]); 14] = [
+const NEEDS: [(&[&str], &[&str], &[&str]); 15] = [
+    (&["plan"], &["controller_context"], &["direct"]),
     (&["plan", "propose"], &["endpoint"], &["bucket"]),
     (&["plan", "propose"], &["endpoint"], &["credentials_secret"]),
     (&["plan", "propose"], &["bucket", "region", "prefix", "ca_secret"], &["endpoint"]),

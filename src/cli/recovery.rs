@@ -23,6 +23,9 @@ pub struct PlanArgs {
     pub out: Option<PathBuf>,
     /// Print the commands that make this change without Git, while the forge or the controller is down. leeward runs none
     pub direct: bool,
+    /// With --direct: kubeconfig context of a Flux or Argo CD that deploys to another API server
+    #[arg(value_name = "NAME")]
+    pub controller_context: Option<String>,
     /// Which API server
     #[command(flatten)]
     pub live: ClusterArgs,

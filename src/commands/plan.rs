@@ -13,15 +13,16 @@ use super::recovery::{after, answer, plan_line, request};
 use crate::cli::{Format, PlanArgs, RecoveryArgs};
 use crate::git::Repository;
 use crate::model::finding::Finding;
-use crate::recovery::{Proven, RecoveryRequest, recover, summary, uncommitted_config};
+use crate::model::shell::quoted;
+use crate::recovery::{DirectOptions, Proven, RecoveryRequest, recover, summary, uncommitted_config};
 
 /// Runs the verb.
 pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
     let repository = Repository::open(&args.recovery.repository.repo)?;
     let (asked, uses_uncommitted) = with_config(&repository, &args.recovery)?;
     // `plan` finds that file again by itself, `propose` does not.
-    let direct = if args.direct { " --direct" } else { "" };
-    let request = RecoveryRequest { plan: plan_line(&args.recovery) + direct, ..request(&asked)? };
+    let direct = direct_flags(args);
+    let request = RecoveryRequest { plan: plan_line(&args.recovery) + &direct, ..request(&asked)? };
     let recovery = recover(&repository, &request, now)?;
     let mut report = summary(&recovery, &request);
     if uses_uncommitted {
@@ -39,12 +40,26 @@ pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Re
             let id = recovery.plan.incident.to_string();
             let mut same = propose.clone();
             same.flag("--incident", Some(&id).filter(|_| asked.incident.incident.is_none()));
-            report.direct = recovery.without_git(&same.line())?;
+            let options = DirectOptions {
+                access: request.cluster.clone().unwrap_or_default(),
+                controller_context: args.controller_context.as_deref(),
+                propose: same.line(),
+            };
+            report.direct = recovery.direct_script(&repository, &options)?;
         }
         let is_in_base = proven.changes.is_empty();
         report.next = if is_in_base { after(&recovery, &asked) } else { Some(propose.line()) };
     }
     Ok(answer(&recovery, &request, (&report, None), format))
+}
+
+/// Returns the flags of `--direct` to append to a suggested `plan` command.
+fn direct_flags(args: &PlanArgs) -> String {
+    match (args.direct, &args.controller_context) {
+        (false, _) => String::new(),
+        (true, None) => " --direct".to_owned(),
+        (true, Some(context)) => format!(" --direct --controller-context {}", quoted(context)),
+    }
 }
 
 /// Returns the flags with the `leeward.yaml` of the work tree if it is not in the base, and whether that is so.

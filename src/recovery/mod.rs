@@ -74,6 +74,7 @@ pub use branches::{Branches, read as branches_of};
 pub use clusters::one_cluster;
 pub use config::{config_in, config_text, uncommitted_config};
 pub use diagnosis::Diagnosis;
+pub use direct::DirectOptions;
 pub use fleet::load_fleet;
 pub use outage::storages_in_use;
 pub use plain_folder::build_manifests;

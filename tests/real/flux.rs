@@ -25,6 +25,8 @@ const HOME: &str = "flux-system";
 const KUSTOMIZATIONS: &str = "kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations";
 /// The label that says which repository a `Kustomization` follows.
 const FOLLOWS: &str = "testbed/follows";
+/// The field manager of the Flux CLI. A parent would remove a request that `kubectl` made under its own name.
+const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
 
 /// Running controllers.
 pub(crate) struct Flux {
@@ -88,7 +90,7 @@ impl Flux {
         let ask = |what: &[&str]| {
             let request = format!("reconcile.fluxcd.io/requestedAt={revision}-{}", fresh());
             self.cluster
-                .kubectl(&[&["annotate", "--overwrite", "-n", HOME], what, &[&request]].concat())
+                .kubectl(&[&["annotate", "--overwrite", FIELD_MANAGER, "-n", HOME], what, &[&request]].concat())
                 .map(|_| request)
         };
         let source = format!("gitrepository/{}", repository.name);

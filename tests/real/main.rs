@@ -13,6 +13,7 @@ mod certificate;
 mod copied;
 mod copied_sites;
 mod diagnosed;
+mod direct;
 mod faults;
 mod fidelity;
 #[path = "../fields.rs"]
@@ -229,6 +230,8 @@ const TESTS: &[Test] = &[
     test!(ARGO, gitops::argo_cd_syncs_both_ways_and_heals_where_it_is_told_to),
     test!(ARGO, gitops::argo_cd_shows_what_a_changed_checkout_would_change),
     test!(FLUX, sites::an_incident_keeps_two_sites_with_the_same_names_apart),
+    test!(FLUX, direct::a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it),
+    test!(ARGO, direct::an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it),
     test!(FLUX, moved::flux_hands_over_or_recreates_what_the_preview_says),
     test!(FLUX, fidelity::flux_does_what_the_preview_says),
     test!(ARGO, fidelity::argo_cd_does_what_the_preview_says),

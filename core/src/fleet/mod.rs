@@ -115,6 +115,11 @@ impl Fleet {
         self.is_incomplete || self.same_named(id).next().is_some()
     }
 
+    /// Returns the known clusters of other roots that have, or may have, the same namespace and name.
+    pub fn name_clashes<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = &'a ClusterId> {
+        self.same_named(id).map(|(other, _)| other)
+    }
+
     /// Returns the Flux and Argo CD objects that help to tell `id` from clusters with the same name.
     pub fn controller_objects(&self, id: &ClusterId) -> BTreeSet<ObjectId> {
         let fingerprint = self.fingerprint(id).filter(|_| self.has_name_clash(id));

@@ -15,6 +15,21 @@ pub fn quoted(text: &str) -> String {
     }
 }
 
+/// Returns prose as a comment without shell syntax. An interactive zsh does not treat a pasted `#` line as a comment.
+pub fn comment(text: &str) -> String {
+    let text = text.replace(" (", ", ");
+    let inert = text.chars().filter_map(|c| match c {
+        '`' | '"' | '$' | '(' | ')' | '{' | '}' | '!' | '?' => None,
+        '\'' => Some('’'),
+        ';' => Some(','),
+        '&' | '|' | '<' | '>' | '[' | ']' | '*' | '\\' => Some(' '),
+        _ if c.is_control() => Some(' '),
+        _ => Some(c),
+    });
+
+    "# ".chars().chain(inert).collect()
+}
+
 /// Returns the words of each command of a pipe, as a POSIX shell reads them; none if the line needs more of a shell. Undoes
 /// [`quoted`].
 pub fn pipe(line: &str) -> Option<Vec<Vec<String>>> {

@@ -59,7 +59,7 @@ pub(super) fn claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
 }
 
 /// Returns the sources of an Application that people write, with the fields that name them.
-pub(crate) fn sources(spec: &Value) -> Vec<(String, &Value)> {
+pub fn sources(spec: &Value) -> Vec<(String, &Value)> {
     if let Some(dry) = spec.pointer("/sourceHydrator/drySource") {
         return vec![("spec.sourceHydrator.drySource".to_owned(), dry)];
     }

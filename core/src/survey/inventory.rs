@@ -17,6 +17,8 @@ pub struct Installation {
     pub revision: Option<Revision>,
     /// Whether it stands for any number of destinations that an `ApplicationSet` generates.
     pub is_template: bool,
+    /// Whether an `ApplicationSet` generates the owner.
+    pub is_generated: bool,
 }
 
 /// Facts about the whole repository, whichever clusters a command selects.
@@ -63,6 +65,7 @@ impl SurveyedTree<'_> {
                     owner: claim.owner.clone(),
                     revision: claim.revision.clone(),
                     is_template,
+                    is_generated: claim.is_generated,
                 });
             }
         }

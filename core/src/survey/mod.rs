@@ -45,6 +45,7 @@ mod variables;
 #[cfg(test)]
 mod tests;
 
+pub use argo::sources as argo_sources;
 pub use closure::closure;
 pub use created::CreatedKustomization;
 pub use incident::{IncidentFile, incidents};

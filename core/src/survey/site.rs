@@ -20,7 +20,8 @@ pub struct Site {
 
 impl Site {
     /// Returns the site that an owner on this site deploys to.
-    pub(super) fn destination_of(&self, owner: &Owner) -> Self {
+    #[must_use]
+    pub fn destination_of(&self, owner: &Owner) -> Self {
         let pointers = match owner.controller {
             Controller::Flux => ["/spec/kubeConfig/secretRef/name", "/spec/kubeConfig/configMapRef/name"],
             Controller::ArgoCd => ["/spec/destination/server", "/spec/destination/name"],
@@ -37,6 +38,13 @@ impl Site {
             _ => without_user(name).into_owned(),
         };
         Self { entry_point: self.entry_point.clone(), remote: Some(remote) }
+    }
+}
+
+impl Owner {
+    /// Returns whether the owner deploys to another API server than the one that it is stored on.
+    pub fn deploys_remotely(&self) -> bool {
+        Site::default().destination_of(self).remote.is_some()
     }
 }
 

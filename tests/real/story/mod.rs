@@ -78,7 +78,7 @@ fn comes_home(scene: &Scene<'_>, on_b: &str) {
     let by_hand = scene.bench.taken()["spec"].clone();
     let pull = scene.proposed(&["--stage", "failback", "--kubeconfig", &config]);
     scene.merge(pull);
-    scene.typed(later);
+    scene.typed(&later.replace("# kubectl ", "kubectl "));
     scene.settled(&scene.repository.git(&["rev-parse", "origin/main"]).unwrap());
     let live = scene.bench.taken();
     assert_eq!(live["spec"], by_hand, "the merge changes nothing more");

@@ -144,6 +144,7 @@ impl<'a> Scene<'a> {
         let lines: Vec<&str> = script.lines().filter(|line| line.starts_with("kubectl ")).collect();
         assert!(!lines.is_empty(), "{script}");
         for line in lines {
+            let line = line.trim_end_matches(['&', '|']);
             let [words] = leeward::model::shell::pipe(line).unwrap().try_into().unwrap();
             let words: Vec<&str> = words.iter().skip(1).map(String::as_str).collect();
             self.bench.percona.cluster.kubectl(&words).unwrap();

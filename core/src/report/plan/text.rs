@@ -8,6 +8,7 @@ use serde_json::Value;
 use super::{ClusterReport, PlanReport, Proof, ProposalLine, change};
 use crate::model::finding::Level;
 use crate::model::incident::{Action, Stage};
+use crate::model::shell::comment;
 use crate::plan::Change;
 use crate::report::clock;
 use crate::report::finding::FindingLine;
@@ -64,8 +65,8 @@ pub(super) fn plan(report: &PlanReport, with_details: bool) -> String {
 fn script(report: &PlanReport) -> String {
     let of_clusters = report.clusters.iter().flat_map(|cluster| &cluster.findings);
     let warnings = of_clusters.chain(&report.findings).filter(|finding| finding.level == Level::Warn);
-    let warnings: BTreeSet<String> = warnings.map(|finding| format!("# warning: {}", finding.fact)).collect();
-    let first = format!("# {} without Git. Read it, then type it: leeward runs none of this.", headline(report));
+    let warnings: BTreeSet<String> = warnings.map(|finding| comment(&format!("warning: {}", finding.fact))).collect();
+    let first = comment(&format!("{}, without Git. Read this script, then run it with sh.", headline(report)));
     let lines = [first].into_iter().chain(warnings).chain(report.direct.iter().cloned());
     lines.flat_map(|line| [line.replace('\n', " "), "\n".to_owned()]).collect()
 }

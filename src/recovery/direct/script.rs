@@ -1,0 +1,68 @@
+//! The layout of the script.
+//!
+//! The script may be pasted into an interactive shell, so it uses neither `exit` nor `set -e`.
+
+use std::collections::HashSet;
+
+use crate::model::shell::{comment, quoted};
+
+/// The steps for one cluster.
+#[derive(Default)]
+pub(super) struct Block {
+    /// The cluster with its root.
+    pub cluster: String,
+    /// Comments above the commands.
+    pub notes: Vec<String>,
+    /// Each command runs only if the previous one succeeded.
+    pub commands: Vec<String>,
+    /// Commands that show which revision the controller has fetched.
+    pub show_revision: Vec<String>,
+    /// Commands that lift the suspensions.
+    pub resume: Vec<String>,
+}
+
+/// Returns the lines of the script. A failure ends the block of one cluster and sets the exit status.
+pub(super) fn render_script(blocks: &[Block], propose: &str) -> Vec<String> {
+    let mut lines = vec!["leeward_failed=".to_owned()];
+
+    for block in blocks {
+        lines.push(String::new());
+        lines.extend(block.notes.iter().map(|note| comment(note)));
+
+        if let Some((last, others)) = block.commands.split_last() {
+            let message = quoted(&format!("FAILED: {}", block.cluster.replace(char::is_control, " ")));
+            lines.extend(others.iter().map(|command| format!("{command} &&")));
+            lines.push(format!("{last} ||"));
+            lines.push(format!("{{ echo {message} >&2; leeward_failed=yes; }}"));
+        }
+    }
+
+    lines.push(String::new());
+    lines.extend(later_step("Later, when the forge is back: propose the same change, and merge it.", [propose]));
+    lines.extend(later_step(
+        "Wait until the source shows the merged revision, or Flux applies the old settings again.",
+        blocks.iter().flat_map(|block| &block.show_revision).map(String::as_str),
+    ));
+    lines.extend(later_step(
+        "Only when the merge is in the branch that the controller follows: resume the controller.",
+        blocks.iter().flat_map(|block| &block.resume).map(String::as_str),
+    ));
+
+    lines.push(String::new());
+    lines.push(r#"test -z "$leeward_failed""#.to_owned());
+    lines
+}
+
+/// Returns commands as comments under a heading, each command once.
+fn later_step<'a>(heading: &str, commands: impl IntoIterator<Item = &'a str>) -> Vec<String> {
+    let mut seen = HashSet::new();
+    let unique = commands.into_iter().filter(|command| seen.insert(*command));
+    let mut lines: Vec<String> =
+        unique.map(|command| format!("# {}", command.replace(char::is_control, " "))).collect();
+
+    if !lines.is_empty() {
+        lines.insert(0, comment(heading));
+    }
+
+    lines
+}
