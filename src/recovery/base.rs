@@ -112,7 +112,7 @@ impl<'a> BaseState<'a> {
         let surveyed = SurveyedTree::read(tree, &paths, &remotes)?;
         let deployed = surveyed.deployed()?;
         let named = named_roots(request);
-        let Survey { mut roots, mut findings, incidents } = match &named {
+        let Survey { roots, mut findings, incidents } = match &named {
             Some(named) => named_survey(&surveyed, (tree, &paths), &deployed, named)?,
             None => surveyed.survey()?,
         };
@@ -148,6 +148,13 @@ impl<'a> BaseState<'a> {
             broken: Vec::new(),
             created: Changes::new(),
         };
+        state.build_roots(roots)?;
+        Ok(state)
+    }
+
+    /// Builds the roots and adds their clusters.
+    fn build_roots(&mut self, mut roots: Vec<Root>) -> anyhow::Result<()> {
+        let Self { request, repository, base, builder, .. } = *self;
         let creates = request.repository.create_kustomization;
         let own: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
         for root in &mut roots {
@@ -161,25 +168,25 @@ impl<'a> BaseState<'a> {
         let mut included: BTreeSet<RepoPath> = BTreeSet::new();
         for (root, read) in roots.into_iter().zip(read?) {
             // A kustomization that is created for the folder around it includes this one.
-            if creates && state.is_whole && included.contains(&root.path) {
+            if creates && self.is_whole && included.contains(&root.path) {
                 continue;
             }
-            match read.or_else(|error| state.without_overlays(&root).ok_or(error)) {
+            match read.or_else(|error| self.without_overlays(&root).ok_or(error)) {
                 Ok(read) => {
                     if read.conversion_refusal.is_none() {
                         included.extend(root.manifests);
                     }
-                    state.add(read);
+                    self.add(read);
                 }
-                Err(error) => state.broken.push(Broken { root, error }),
+                Err(error) => self.broken.push(Broken { root, error }),
             }
         }
         // What was named has to be read; anything else is left out while there is a cluster to recover.
-        if !state.broken.is_empty() && (!state.is_whole || state.clusters.is_empty()) {
-            let error = state.broken.swap_remove(0).error;
+        if !self.broken.is_empty() && (!self.is_whole || self.clusters.is_empty()) {
+            let error = self.broken.swap_remove(0).error;
             return Err(error.context(format!("failed to read the clusters of {}", base.name)));
         }
-        Ok(state)
+        Ok(())
     }
 
     /// Takes in a root with its clusters.

@@ -46,7 +46,7 @@ use jiff::Timestamp;
 
 use crate::build::{Builder, Built};
 use crate::failure::{refused, usage};
-use crate::git::{Base, Commit, Repository};
+use crate::git::{Base, Commit, Repository, Tree};
 use crate::kustomize::files::Files;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
@@ -136,12 +136,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let builder = request.builder.twin();
     let mut state = BaseState::read(repository, (&base, &tree), (request, &builder))?;
     let Selection { chosen, question, findings: unselected, left_out } = clusters::select(&state)?;
-    let target = destination::find(&state, &chosen);
-    let questions: Vec<Question> = question.into_iter().chain(target.as_ref().err().cloned()).collect();
-    if !questions.is_empty() {
-        return Err(Undecided::new(request, questions).into());
-    }
-    state.target = target.unwrap_or_default();
+    state.target = choose_target(&state, &chosen, question)?;
     let found = incident::find(&state, &chosen, now)?;
     let ids: BTreeSet<ClusterId> = chosen.iter().map(|choice| choice.cluster.clone()).collect();
     let unmoved = state.without((&found.id, found.stage), &ids)?;
@@ -155,14 +150,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let (mut neighbours, mut proven) = (Neighbours::default(), None);
     if !plan.is_refused() {
         neighbours::refuse_applied(&state, &plan)?;
-        let mut result = match plan.stage {
-            Stage::Cleanup => cleanup::prove(&state, &unmoved, &mut plan)?,
-            _ => prove(&state, &unmoved, &plan)?,
-        };
-        let plain_findings = match plan.stage {
-            Stage::Cleanup => plain_cleanup::remove_created_kustomizations(&state, &tree, &plan, &mut result)?,
-            _ => plain_folder::describe_conversions(&state, &result.changes),
-        };
+        let (result, plain_findings) = prove_stage(&state, &tree, &unmoved, &mut plan)?;
         state.findings.extend(plain_findings);
         neighbours = Neighbours::find(&state, &plan, &result.changes);
         neighbours.unchanged(&patched(state.files, &result.changes), &plan, (request, &builder))?;
@@ -200,6 +188,35 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
         base,
         builder,
     })
+}
+
+/// Returns the target's name, or an error with every open question, including the one about the selection.
+fn choose_target(state: &BaseState, chosen: &[Choice], question: Option<Question>) -> anyhow::Result<Option<String>> {
+    let target = destination::find(state, chosen);
+    let questions: Vec<Question> = question.into_iter().chain(target.as_ref().err().cloned()).collect();
+    if !questions.is_empty() {
+        return Err(Undecided::new(state.request, questions).into());
+    }
+
+    Ok(target.unwrap_or_default())
+}
+
+/// Renders and proves the plan. The findings describe the kustomizations that plain folders gain or lose.
+fn prove_stage(
+    state: &BaseState,
+    tree: &Tree<'_>,
+    without_incident: &BaseWithoutIncident,
+    plan: &mut Plan,
+) -> anyhow::Result<(Proven, Vec<Finding>)> {
+    if plan.stage == Stage::Cleanup {
+        let mut proven = cleanup::prove(state, without_incident, plan)?;
+        let findings = plain_cleanup::remove_created_kustomizations(state, tree, plan, &mut proven)?;
+        return Ok((proven, findings));
+    }
+
+    let proven = prove(state, without_incident, plan)?;
+    let findings = plain_folder::describe_conversions(state, &proven.changes);
+    Ok((proven, findings))
 }
 
 /// Returns the branches of leeward with their newest commits.

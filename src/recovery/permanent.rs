@@ -250,8 +250,9 @@ impl PermanentWriter<'_> {
         seen: &Cluster,
         changes: &mut Changes,
     ) -> anyhow::Result<Option<RepoPath>> {
-        let path = &self.recovery.root.kustomization;
-        let kustomization = Kustomization::parse(path, &bytes(self.state.files, path, changes)?)?;
+        let kustomization_file = &self.recovery.root.kustomization;
+        let kustomization =
+            Kustomization::parse(kustomization_file, &bytes(self.state.files, kustomization_file, changes)?)?;
         let target = Some(patch_target(&seen.carrier.object));
         let entries = kustomization.field("patches").and_then(Value::as_array).into_iter().flatten();
         let mut items = entries.filter_map(|entry| Item::deserialize(entry).ok());

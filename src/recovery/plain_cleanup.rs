@@ -117,12 +117,12 @@ fn check_removable(state: &BaseState, plan: &Plan, cleaned: &SurveyedTree<'_>, f
     }
     check_json_manifests(state, plan, &root, file)?;
 
-    let plain = PlainObjects::read(files, &root, state.builder)?;
+    let objects = PlainObjects::read(files, &root, state.builder)?;
     let built = state.builder.build(files, &folder, restrictor, Extent::Whole)?;
     if !settings.is_empty() && built != build_manifests(files, &root, &root.manifests, state.builder)? {
         return Err(has_settings().into());
     }
-    match plain.compare(&built) {
+    match objects.compare(&built) {
         Some(difference) => Err(refused(difference.to_string()).into()),
         None => Ok(()),
     }

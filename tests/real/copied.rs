@@ -117,11 +117,7 @@ fn make(cluster: &Kubernetes, old: &Minio, new: &Minio, ca: &str) {
         cluster.apply(&object).unwrap();
     }
     for day in ["20", "21", "22"] {
-        let backup = backup(day, old);
-        cluster.apply(&backup.to_string()).unwrap();
-        let (name, patch) = (format!("b{day}"), json!({"status": backup["status"]}).to_string());
-        let status = ["--subresource=status", "--type=merge", "-p", &patch];
-        cluster.kubectl(&[&["patch", "pxc-backup", &name, "-n", NAMESPACE], &status[..]].concat()).unwrap();
+        operator::create_backup(cluster, &backup(day, old));
     }
 }
 

@@ -49,11 +49,7 @@ fn copy_site(bed: &Bed, minio: &Minio, site: &str, folder: &Path) -> PathBuf {
     kubernetes.apply(&cluster.to_string()).unwrap();
 
     write_backup(minio, site, site);
-    let backup = succeeded_backup(&cluster, "old");
-    kubernetes.apply(&backup.to_string()).unwrap();
-    let status = json!({"status": backup["status"]}).to_string();
-    let patch = ["patch", "pxc-backup", "old", "-n", NAMESPACE, "--subresource=status", "--type=merge", "-p", &status];
-    kubernetes.kubectl(&patch).unwrap();
+    operator::create_backup(kubernetes, &succeeded_backup(&cluster, "old"));
 
     let line = format!("backups --cluster {NAMESPACE}/db --context bed --storage old --copy-to new");
     let printed = bed.leeward(folder).args(line.split(' ')).output().unwrap();

@@ -209,6 +209,16 @@ pub(crate) fn a_refused_key_is_replaced_and_ends_once_no_secret_has_it(bed: &Bed
     assert!(!String::from_utf8_lossy(&objects).contains(&new));
 }
 
+/// Returns a Backup of a deleted cluster. Restoring it still needs the Secret.
+fn orphaned_backup(namespace: &str, minio: &Minio) -> Value {
+    let s3 = json!({"bucket": "earlier/2025", "endpointUrl": minio.endpoint(), "credentialsSecret": "keys", "region": "us-east-1"});
+    json!({
+        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {"name": "earlier", "namespace": namespace}, "spec": {"pxcCluster": "gone", "storageName": "minio-a"},
+        "status": {"state": "Succeeded", "destination": "s3://earlier/2025/db-full", "s3": s3},
+    })
+}
+
 pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(bed: &Bed) {
     let cluster = bed.kubernetes();
     if !operator::defined(cluster, "revoking_spares_earlier_backups_copies_and_other_keys_of_the_user") {
@@ -240,29 +250,9 @@ pub(crate) fn revoking_spares_earlier_backups_copies_and_other_keys_of_the_user(
     scene.git(&["add", "-A"]);
     scene.git(&["-c", "user.name=bot", "-c", "user.email=bot@example.test", "commit", "-q", "-m", "targets"]);
 
-    // The cluster that made this Backup is gone, and the Secret is still needed to restore it.
-    let backup = json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
-        "metadata": {"name": "earlier", "namespace": namespace}, "spec": {"pxcCluster": "gone", "storageName": "minio-a"},
-    });
-    let s3 = json!({"bucket": "earlier/2025", "endpointUrl": minio.endpoint(), "credentialsSecret": "keys", "region": "us-east-1"});
-    let status =
-        json!({"status": {"state": "Succeeded", "destination": "s3://earlier/2025/db-full", "s3": s3}}).to_string();
     cluster.namespace(namespace).unwrap();
-    cluster.apply(&format!("{manifest}\n---\n{backup}")).unwrap();
-    cluster
-        .kubectl(&[
-            "patch",
-            "pxc-backup",
-            "earlier",
-            "-n",
-            namespace,
-            "--subresource=status",
-            "--type=merge",
-            "-p",
-            &status,
-        ])
-        .unwrap();
+    cluster.apply(&manifest).unwrap();
+    operator::create_backup(cluster, &orphaned_backup(namespace, minio));
 
     let kubeconfig = cluster.kubeconfig().display().to_string();
     let expect = |flag: &str, code: i32, message: &str| {

@@ -44,6 +44,15 @@ pub(crate) fn sample(namespace: &str) -> Value {
     })
 }
 
+/// Creates a Backup and writes its status, as the operator would.
+pub(crate) fn create_backup(cluster: &Kubernetes, backup: &Value) {
+    let manifest = backup.to_string();
+    cluster.apply(&manifest).unwrap();
+
+    let status = json!({"status": backup["status"]}).to_string();
+    cluster.feed(&["patch", "-f", "-", "--subresource=status", "--type=merge", "-p", &status], &manifest).unwrap();
+}
+
 /// Returns a storage behind an address.
 pub(crate) fn storage(endpoint: &str) -> Value {
     json!({"type": "s3", "s3": {"bucket": "b", "credentialsSecret": "keys", "endpointUrl": endpoint}})

@@ -22,7 +22,7 @@ struct Site {
 }
 
 impl Site {
-    fn start(repository: &Repository<'_>, root: &str) -> Option<Self> {
+    fn start(repository: &Repository<'_>, folder: &str) -> Option<Self> {
         let room = Arc::new(Room::open());
         let kubernetes = Arc::new(Kubernetes::start(&room).unwrap());
         if !operator::defined(&kubernetes, "an_incident_keeps_two_sites_with_the_same_names_apart") {
@@ -31,7 +31,7 @@ impl Site {
         kubernetes.namespace("shop").unwrap();
 
         let flux = Flux::start(&room, &kubernetes).unwrap();
-        flux.follow(repository, &[root], &json!({})).unwrap();
+        flux.follow(repository, &[folder], &json!({})).unwrap();
         Some(Self { flux, kubernetes })
     }
 
@@ -47,13 +47,7 @@ impl Site {
         // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
         std::thread::sleep(Duration::from_secs(1));
 
-        let backup = succeeded_backup(&self.cluster(), storage);
-        self.kubernetes.apply(&backup.to_string()).unwrap();
-
-        let status = json!({"status": backup["status"]}).to_string();
-        let patch =
-            ["patch", "pxc-backup", storage, "-n", "shop", "--subresource=status", "--type=merge", "-p", &status];
-        self.kubernetes.kubectl(&patch).unwrap();
+        operator::create_backup(&self.kubernetes, &succeeded_backup(&self.cluster(), storage));
     }
 
     fn delete_backup(&self, name: &str) {

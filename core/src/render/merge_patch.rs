@@ -130,17 +130,18 @@ fn merge_values(target: &mut Value, patch: &Value) {
     }
 }
 
-fn collect_operations(patch: &Value, target: &Value, path: &str, operations: &mut Vec<Value>) {
+fn collect_operations(patch: &Value, target: &Value, pointer: &str, operations: &mut Vec<Value>) {
     match patch {
         Value::Object(fields) if target.is_object() => {
             for (key, value) in fields {
-                collect_operations(value, &target[key], &below(path, key), operations);
+                collect_operations(value, &target[key], &below(pointer, key), operations);
             }
         }
         // `remove` alone would fail once the base no longer has the field.
         Value::Null => {
-            operations.extend([json!({"op": "add", "path": path, "value": {}}), json!({"op": "remove", "path": path})])
+            operations
+                .extend([json!({"op": "add", "path": pointer, "value": {}}), json!({"op": "remove", "path": pointer})]);
         }
-        _ => operations.push(json!({"op": "add", "path": path, "value": patch})),
+        _ => operations.push(json!({"op": "add", "path": pointer, "value": patch})),
     }
 }

@@ -1,4 +1,4 @@
-//! Reads Flux HelmReleases, and traces their values back to files.
+//! Reads Flux `HelmRelease` objects, and traces their values back to files.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -107,8 +107,8 @@ impl<'a> HelmReleaseReader<'a> {
     ) -> anyhow::Result<Layer> {
         let written = self.config.find(reference)?;
         let written_file = written.map(|(file, _)| file);
-        let mut built = build.config_maps.get(reference.name).into_iter().flatten().copied();
-        let text = built
+        let mut config_maps = build.config_maps.get(reference.name).into_iter().flatten().copied();
+        let text = config_maps
             .find(|object| object.id.namespace.as_deref() == reference.namespace)
             .or(written.map(|(_, object)| object))
             .filter(|object| reference.kind == "ConfigMap" && object.value.get("sops").is_none())
