@@ -147,9 +147,11 @@ fn values_without_a_release() {
 #[test]
 fn unreadable_settings_count_as_possibly_affected() {
     let from_secret = helm_release(json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]})).to_string();
+    let other_shape = helm_release(json!({"values": {"backup": {"s3": {"config": {"endpointUrl": OLD}}}}})).to_string();
     let valid_yaml_template = cluster("{{ .Release.Name }}", &json!({})).to_string();
     for (file, text) in [
         ("release.yaml", from_secret.as_str()),
+        ("release.yaml", &other_shape),
         ("chart/templates/db.yaml", &valid_yaml_template),
         ("main.tf", "resource \"helm_release\" \"wiki\" {\n  chart = \"pxc-db\"\n}\n"),
         ("install.sh", "helm upgrade --install wiki percona/pxc-db\n"),

@@ -141,12 +141,15 @@ impl Release {
         settings_files.dedup();
 
         let block = values.pointer(pointer).filter(|block| block["enabled"] != false);
+        // A chart with the same name may take other values. Enabled backups without storages go to an unknown location.
+        let has_known_shape = block.is_none_or(|block| block["storages"].is_object());
+
         UnmanagedCluster {
             name: self.name.clone(),
             origin,
             file: self.file.clone(),
             settings_files,
-            backup: Backup::read(block.unwrap_or(&Value::Null)).ok(),
+            backup: Backup::read(block.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
             unread: self.layers.iter().filter_map(|layer| layer.unread.clone()).collect(),
         }
     }
