@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use super::text::{Page, counted, names};
 use crate::diagnose::clock::{ClockFrom, FirstLoss, Good, PitrState, Restorable, RiskClock, ScheduleClock};
 
+const NO_BACKUP: &str = "all data: there is no usable backup";
+
 /// The risk clock of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ClockReport {
@@ -73,14 +75,20 @@ pub(super) fn lines(report: &ClockReport) -> Vec<String> {
     said.into_iter().map(|(what, text)| format!("{what}: {text}")).collect()
 }
 
-/// Writes what is at risk and until when something has to be done: of several clusters the one with the least time. Then
-/// every warning.
+/// Writes the clusters without a backup, the risk and deadline of the cluster with the least time, and every warning.
 pub(super) fn urgent<'a>(page: &mut Page, clocks: impl IntoIterator<Item = &'a ClockReport>) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
+    let lacks_backup = |report: &&ClockReport| report.clock.from != ClockFrom::Git && report.clock.restorable.is_none();
+    let unprotected: Vec<&str> =
+        clocks.iter().copied().filter(lacks_backup).map(|report| report.cluster.as_str()).collect();
+    let lists_unprotected = clocks.len() > 1 && !unprotected.is_empty();
+    page.rows("at risk", lists_unprotected.then(|| format!("{}: {NO_BACKUP}", unprotected.join(", "))));
+
     let until = |report: &&&ClockReport| report.clock.act_before.as_ref().map_or(Timestamp::MAX, |act| act.at);
     if let Some(first) = clocks.iter().min_by_key(until) {
         let of = if clocks.len() > 1 { format!("{}: ", first.cluster) } else { String::new() };
-        page.rows("at risk", at_risk(&first.clock).map(|text| format!("{of}{text}")));
+        let risk = at_risk(&first.clock).filter(|_| !(lists_unprotected && lacks_backup(first)));
+        page.rows("at risk", risk.map(|text| format!("{of}{text}")));
         page.rows("act by", act_before(&first.clock).map(|text| format!("{of}{text}")));
     }
     let warnings: BTreeSet<&String> = clocks.iter().flat_map(|report| &report.clock.warnings).collect();
@@ -114,7 +122,7 @@ fn at_risk(clock: &RiskClock) -> Option<String> {
         return None;
     }
     let Some((seconds, point)) = clock.at_risk_seconds.zip(clock.restorable.as_ref()) else {
-        return Some("all data: there is no usable backup".to_owned());
+        return Some(NO_BACKUP.to_owned());
     };
     let of = |point: &Restorable| {
         let by = if point.by_binlogs { "binlogs after" } else { "end of" };

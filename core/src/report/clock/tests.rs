@@ -31,6 +31,18 @@ fn clock() -> ClockReport {
 }
 
 #[test]
+fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
+    let mut unprotected = ClockReport { cluster: "eu:shop/db".to_owned(), ..clock() };
+    unprotected.clock.restorable = None;
+    unprotected.clock.act_before = None;
+
+    let mut page = Page::default();
+    urgent(&mut page, [&clock(), &unprotected]);
+
+    assert!(page.text.lines().next().unwrap().contains("eu:shop/db: all data"), "{}", page.text);
+}
+
+#[test]
 fn an_outage_reads_from_the_risk_to_what_is_believed() {
     assert_eq!(
         lines(&clock()),
