@@ -63,7 +63,7 @@ impl BaseState<'_> {
     fn mentions(&self, root: &Root, words: &[&str]) -> bool {
         let has = |file: &RepoPath| {
             let Ok(bytes) = survey::read(self.files, file) else { return false };
-            words.iter().any(|word| memmem::find(&bytes, word.as_bytes()).is_some())
+            words.iter().any(|word| contains_word(&bytes, word))
         };
         if let Ok(files) = survey::closure(self.files, &root.path) {
             return files.iter().any(has);
@@ -72,4 +72,12 @@ impl BaseState<'_> {
         let paths = self.paths.iter().filter_map(|(path, _)| RepoPath::parse(path).ok());
         paths.filter(|path| path.is_in(&root.path)).any(|path| has(&path))
     }
+}
+
+/// Returns whether `word` occurs in `text` other than as a part of a longer word.
+fn contains_word(text: &[u8], word: &str) -> bool {
+    memmem::find_iter(text, word).any(|start| {
+        let neighbours = [text[..start].last(), text.get(start + word.len())];
+        !neighbours.into_iter().flatten().any(u8::is_ascii_alphanumeric)
+    })
 }
