@@ -43,7 +43,7 @@ pub enum KeptBy {
     Unknown,
 }
 
-words!(KeptBy: Cluster "the cluster alone", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets", PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown");
+words!(KeptBy: Cluster "not in Git", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets", PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown");
 
 /// How a Secret gets new keys.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -36,4 +36,7 @@ pub struct BackupsArgs {
     /// Revision with leeward.yaml [default: the remote's default branch, else the checked-out one]
     #[arg(help_heading = "Repository")]
     pub base: Option<String>,
+    /// A typed flag that needs a context, which now has to come from leeward.yaml
+    #[arg(skip)]
+    pub flag_without_context: Option<String>,
 }

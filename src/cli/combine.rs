@@ -29,7 +29,7 @@ const CONFLICTS: [(&[&str], &str, &str); 14] = [
 ];
 
 /// Verbs, their flags, and the flags of which they need one. The error names the first of those.
-const NEEDS: [(&[&str], &[&str], &[&str]); 15] = [
+const NEEDS: [(&[&str], &[&str], &[&str]); 13] = [
     (&["plan"], &["controller_context"], &["direct"]),
     (&["plan", "propose"], &["endpoint"], &["bucket"]),
     (&["plan", "propose"], &["endpoint"], &["credentials_secret"]),
@@ -40,8 +40,6 @@ const NEEDS: [(&[&str], &[&str], &[&str]); 15] = [
     (&["preview", "verify"], &["pull_request", "forge", "remote"], &["comment"]),
     (&["verify"], &["storage"], &["test_backup"]),
     (&["diagnose"], &["region", "no_verify_tls"], &["probe"]),
-    (&["backups"], &["copy_to"], &["context", "kubeconfig"]),
-    (&["key"], &["revoke", "read_secrets"], &["context", "kubeconfig"]),
     (&["key"], &["bucket"], &["to"]),
     (&["key"], &["bucket"], &["endpoint"]),
     (&["key"], &["prefix", "region"], &["bucket"]),
@@ -49,6 +47,12 @@ const NEEDS: [(&[&str], &[&str], &[&str]); 15] = [
 
 /// What is wrong with a combination.
 type Fault = (ErrorKind, String);
+
+/// Returns the first of `flags` that was typed, unless another flag selects an API server.
+fn find_flag_without_context(matches: &ArgMatches, flags: &[&'static str]) -> Option<String> {
+    let has_context = is_set(matches, "context") || is_set(matches, "kubeconfig");
+    typed(matches, flags).filter(|_| !has_context).map(shown)
+}
 
 /// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`, which clap takes for a flag.
 fn attach_cluster_names(words: impl Iterator<Item = OsString>) -> Vec<OsString> {
@@ -140,6 +144,14 @@ impl Cli {
                     return Err(missing_flag(flag, "pr"));
                 }
                 args.push.push |= pull.pr || args.push.push_to.is_some();
+                Ok(())
+            }
+            Verb::Backups(args) => {
+                args.flag_without_context = find_flag_without_context(matches, &["copy_to"]);
+                Ok(())
+            }
+            Verb::Key(args) => {
+                args.flag_without_context = find_flag_without_context(matches, &["revoke", "read_secrets"]);
                 Ok(())
             }
             Verb::Diagnose(args) => {

@@ -70,4 +70,7 @@ pub struct KeyArgs {
     /// Revision of the repository to read [default: the remote's default branch, else the checked-out one]
     #[arg(help_heading = "Repository")]
     pub base: Option<String>,
+    /// A typed flag that needs a context, which now has to come from leeward.yaml
+    #[arg(skip)]
+    pub flag_without_context: Option<String>,
 }

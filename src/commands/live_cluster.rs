@@ -35,6 +35,8 @@ pub(super) struct LiveCluster {
     pub(super) fleet: Fleet,
     /// The matching cluster of the repository, if there is exactly one.
     pub(super) id: Option<ClusterId>,
+    /// A note for the user, if the live object may belong to another root than the named one.
+    pub(super) identity_note: Option<String>,
 }
 
 impl LiveCluster {
@@ -69,21 +71,24 @@ impl Selector<'_> {
 
         candidates.retain(|id| id.name == name && id.may_be_in(&namespace));
         candidates.retain(|id| fleet.check_context(id, client.context()).is_ok());
+        let mut identity_note = None;
         if candidates.iter().any(|id| fleet.has_name_clash(id))
             && let Some(live) = sites::find_live(&client, &namespace, &name)
         {
             let check = |id: &ClusterId| sites::check_identity(&fleet, id, &client, &live);
             if !names_root {
                 candidates.retain(|id| check(id).is_ok());
-            } else if let Err(mismatch) = check(candidates[0])
-                && mismatch.is_certain()
-            {
-                return Err(mismatch.to_failure(candidates[0], &client.describe()).into());
+            } else if let Err(mismatch) = check(candidates[0]) {
+                let failure = mismatch.to_failure(candidates[0], &client.describe());
+                if mismatch.is_certain() {
+                    return Err(failure.into());
+                }
+                identity_note = Some(format!("{}; {}", failure.fact, failure.hint.unwrap_or_default()));
             }
         }
 
         let id = (candidates.len() == 1).then(|| candidates[0].clone());
-        Ok(LiveCluster { client, namespace, name, fleet, id })
+        Ok(LiveCluster { client, namespace, name, fleet, id, identity_note })
     }
 
     fn load_fleet(&self) -> anyhow::Result<Fleet> {

@@ -1,13 +1,15 @@
 //! The forge of a remote: found by its address, asked with the token of the environment.
 //! Must never fall back to another forge or another token.
 
+use std::path::Path;
 use std::time::Duration;
 
 use crate::cli::ClusterArgs;
 use crate::cluster::Access;
-use crate::failure::Failure;
+use crate::failure::{Failure, usage};
 use crate::forge::{Did, Environment, Forge, Kind, Project, PullRequest, State, Token};
 use crate::git::{Remote, Repository};
+use crate::recovery::config_in;
 use crate::report::PullLine;
 
 /// Returns the project that a remote is on its forge.
@@ -24,6 +26,21 @@ pub(super) fn connect(project: Project, timeout: u64) -> Result<Forge, Failure> 
 /// Returns the way to the API server that flags name, or the usual one.
 pub(super) fn access(args: &ClusterArgs, timeout: Duration) -> Access {
     Access::named(args.context.as_ref(), args.kubeconfig.as_ref(), timeout)
+}
+
+/// Refuses a flag that must not fall back to the current context, unless `leeward.yaml` has contexts.
+pub(super) fn require_configured_context(flag: Option<&str>, repo: &Path, base: Option<&str>) -> anyhow::Result<()> {
+    let Some(flag) = flag else { return Ok(()) };
+
+    if Repository::is_around(repo) {
+        let repository = Repository::open(repo)?;
+        let tree = repository.tree(&repository.base(base)?.commit)?;
+        if config_in(&tree)?.is_some_and(|config| config.has_contexts()) {
+            return Ok(());
+        }
+    }
+
+    Err(usage(format!("`{flag}` needs `--context`, or a `context` in leeward.yaml")).hint("--context NAME").into())
 }
 
 /// Returns whether the remote that counts is on a forge, as far as its address tells; asks nobody.

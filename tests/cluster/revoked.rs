@@ -128,6 +128,20 @@ fn an_old_key_that_nothing_has_ends_once() {
 }
 
 #[test]
+fn a_key_that_git_would_restore_stays() {
+    let scene = Scene::of(|_| {});
+    scene.world.write("pxc/kustomization.yaml", "resources: [cluster.yaml, keys.yaml]\n");
+
+    for (field, value) in [("data", OLD), ("stringData", "sesame-old")] {
+        let head = "apiVersion: v1\nkind: Secret\nmetadata: {name: keys, namespace: pxc}";
+        scene.world.write("pxc/keys.yaml", &format!("{head}\n{field}: {{AWS_ACCESS_KEY_ID: {value}}}\n"));
+        scene.world.commit("Keep the Secret in Git");
+
+        scene.stays("`pxc/keys.yaml` still has the old key");
+    }
+}
+
+#[test]
 fn a_key_that_something_has_or_may_have_stays() {
     Scene::of(|incident| incident.instead[0].1 = json(200, &secret(OLD, "2026-11-22T08:00:00Z")))
         .stays("Secret `pxc/keys` still has the old key");

@@ -234,7 +234,7 @@ fn the_next_command_notes_the_end_of_the_key() {
     let (world, _) = minio(Vec::new());
     let run = made(&world, &["--expires", "30"]);
     assert!(run.stdout.ends_with(" --action rotate --key-expires 2026-12-22\n"), "{run:?}");
-    assert!(run.stdout.contains("pxc-a/minio-a-credentials (the cluster alone)"), "{run:?}");
+    assert!(run.stdout.contains("pxc-a/minio-a-credentials (not in Git)"), "{run:?}");
     // Other programs would take the quotes for a part of the key.
     let text = format!("AWS_ACCESS_KEY_ID='{}'\nAWS_SECRET_ACCESS_KEY='x'\n", value(&world, "AWS_ACCESS_KEY_ID"));
     std::fs::write(file(&world), text).unwrap();

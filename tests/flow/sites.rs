@@ -202,6 +202,7 @@ fn a_configured_context_replaces_the_current_one() {
         assert!(report["live"].as_str().unwrap().starts_with("context `us`"), "{report}");
     }
 
+    assert!(sites.run(0, "backups --cluster us:shop/db --copy-to new").stdout.contains("--context=us"));
     sites.run(3, "backups --cluster usa:shop/db");
     assert_eq!(sites.eu.asked(), Vec::<String>::new());
 }
@@ -221,13 +222,16 @@ fn preview_compares_each_root_with_its_own_site() {
 }
 
 #[test]
-fn preview_warns_if_the_site_is_ambiguous() {
+fn read_only_commands_warn_if_the_site_is_ambiguous() {
     let sites = TwoSites::new("");
     sites.run(0, "propose --incident outage --storage old");
 
     let preview = sites.json(1, "preview --head leeward/outage/protect --context eu");
 
     assert!(preview["findings"].to_string().contains("site-ambiguous"), "{preview}");
+
+    let backups = sites.run(0, "backups --cluster us:shop/db --context eu");
+    assert!(backups.stderr.contains("cannot tell whether"), "{backups:?}");
 }
 
 #[test]

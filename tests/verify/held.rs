@@ -157,7 +157,7 @@ fn refuses_what_cannot_take_copies_and_names_what_can() {
     }
     let unnamed = world.leeward(&["backups", "--copy-to", "new"]);
     assert_eq!(unnamed.code, 2, "{unnamed:?}");
-    assert!(unnamed.stderr.contains("'--copy-to' needs '--context'"), "{unnamed:?}");
+    assert!(unnamed.stderr.contains("`--copy-to` needs `--context`"), "{unnamed:?}");
 }
 
 #[test]

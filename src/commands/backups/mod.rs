@@ -31,6 +31,8 @@ const DEADLINE: Duration = Duration::from_mins(1);
 
 /// Runs the verb.
 pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+    super::reach::require_configured_context(args.flag_without_context.as_deref(), &args.repo, args.base.as_deref())?;
+
     let selector = Selector {
         repo: &args.repo,
         base: args.base.as_deref(),
@@ -78,8 +80,9 @@ pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow:
         ..outside(format!("failed to list the objects of backups: {}", trouble.fact))
     });
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    let notes = copies.map(|copies| copies.left_out.iter().map(|what| format!("not copied: {what}")).collect());
-    Ok(Answer { code, failure, notes: notes.unwrap_or_default(), ..Answer::of(&report, format) })
+    let left_out = copies.iter().flat_map(|copies| &copies.left_out).map(|item| format!("not copied: {item}"));
+    let notes = live.identity_note.iter().cloned().chain(left_out).collect();
+    Ok(Answer { code, failure, notes, ..Answer::of(&report, format) })
 }
 
 /// Refuses a storage that neither the cluster nor a Backup names.

@@ -43,6 +43,8 @@ struct Gathered {
     saver: Option<Saver>,
     /// The region with which a new storage was tried.
     region: Option<String>,
+    /// A note for the user, if the live cluster may belong to another site.
+    identity_note: Option<String>,
 }
 
 /// Runs the verb.
@@ -58,7 +60,8 @@ pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow
         return Err(usage("stdin is empty").hint("leeward diagnose --log FILE").into());
     }
     let mut doubts = doubt::notes(args, &git, &gathered, &mut subject);
-    let Gathered { evidence, snapshot, saver, region } = gathered;
+    let Gathered { evidence, snapshot, saver, region, identity_note } = gathered;
+    doubts.extend(identity_note);
     let diagnosis = placed::diagnosed(args, &git, &subject, &evidence);
     doubts.extend(doubt::other(args, &git, &diagnosis, &mut subject));
     let (asked, given) = (subject.clone(), &args.evidence);
@@ -161,10 +164,12 @@ fn gather(args: &DiagnoseArgs, git: &Git<'_>, subject: &mut SubjectArgs, now: Ti
     let mut observed = snapshot.as_ref().map(Observed::read);
     let mut logs = taken(&inputs, observed.as_ref(), saver.as_mut())?;
     let mut secrets = Secrets::default();
+    let mut identity_note = None;
     if is_live {
         let live = live::gather(args, subject, now, saver.as_mut())?;
         logs.extend(live.logs);
         secrets = live.secrets;
+        identity_note = live.identity_note;
         observed = Some(Observed::read(&live.snapshot));
         snapshot = Some(live.snapshot);
     }
@@ -176,7 +181,7 @@ fn gather(args: &DiagnoseArgs, git: &Git<'_>, subject: &mut SubjectArgs, now: Ti
     let region = probed.iter().find_map(Input::region);
     logs.extend(taken(&probed, None, saver.as_mut())?);
     let evidence = Evidence { logs, observed, storage: subject.storage.clone(), places: Vec::new() };
-    Ok(Gathered { evidence, snapshot, saver, region })
+    Ok(Gathered { evidence, snapshot, saver, region, identity_note })
 }
 
 /// Returns what probes said: of a cluster that was looked at its own storages, in the time that is left.

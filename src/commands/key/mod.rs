@@ -55,6 +55,8 @@ struct Run<'a> {
 
 /// Runs the verb.
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+    super::reach::require_configured_context(args.flag_without_context.as_deref(), &args.repo, args.base.as_deref())?;
+
     let (subject, git) = places::find(args)?;
     let admin = args.admin_credentials.as_deref().map(files::keys).transpose()?.or_else(files::keys_of_minio);
     let found = file::read(&args.credentials)?;
@@ -68,7 +70,7 @@ pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Res
 
     let run = Run { args, subject: &subject, live, archives, current, admin, now };
     if args.revoke {
-        return Ok(Answer::of(&run.revoke(found)?, format));
+        return Ok(Answer::of(&run.revoke(found, git.as_ref())?, format));
     }
     run.provide_key(found, git.as_ref(), format)
 }

@@ -3,6 +3,7 @@
 
 use secrecy::SecretString;
 
+use super::git_state::GitState;
 use super::{Run, file, secrets};
 use crate::commands::next::Command;
 use crate::failure::{Failure, outside, refused};
@@ -17,7 +18,7 @@ impl Run<'_> {
     ///
     /// # Errors
     /// Refuses while something may still use one of them.
-    pub(super) fn revoke(&self, new_key: Option<Keys>) -> anyhow::Result<KeyReport> {
+    pub(super) fn revoke(&self, new_key: Option<Keys>, git: Option<&GitState>) -> anyhow::Result<KeyReport> {
         let path = &self.args.credentials;
         let old = file::old(path)?;
         let new_key = new_key.ok_or_else(|| refused(format!("`{}` is empty", path.display())))?;
@@ -29,6 +30,9 @@ impl Run<'_> {
         let checked = self.check_clusters(&old, &new_key);
         let mut report = self.require_working(&new_key)?;
         report.secrets = checked?;
+        if let Some(git) = git {
+            self.check_git_secrets(git, &old)?;
+        }
         report.operation = "already-revoked";
         report.next = None;
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use super::Run;
 use super::file::OLD;
+use super::git_state::GitState;
 use super::live::{LiveCluster, LiveState};
 use crate::cluster::Listing;
 use crate::commands::next::Command;
@@ -16,6 +17,7 @@ use crate::model::live::Trouble;
 use crate::model::observed::PodState;
 use crate::model::shell::quoted;
 use crate::s3::Keys;
+use crate::survey::SecretLookup;
 
 /// The container that collects binlogs.
 const COLLECTOR: &str = "pitr";
@@ -87,6 +89,19 @@ impl Run<'_> {
             }
         }
         Ok(checked)
+    }
+
+    /// Refuses if the controller would put an old key back. Encrypted values cannot be checked.
+    pub(super) fn check_git_secrets(&self, git: &GitState, old: &[SecretString]) -> Result<(), Failure> {
+        for (cluster, name) in self.subject.secrets() {
+            if let SecretLookup::Found(source) = git.sources.find(&cluster.id, name)
+                && has(&source.object.value, old)
+            {
+                let fact = format!("`{}` still has the old key, and the next sync would restore it", source.file);
+                return Err(refused(fact).hint(format!("replace Secret `{name}` in Git, and merge that first")));
+            }
+        }
+        Ok(())
     }
 
     fn check_secrets(&self, cluster: &LiveCluster, old: &[SecretString], new_key: &Keys) -> Result<(), Failure> {
@@ -182,8 +197,13 @@ fn changed(object: &Value) -> Option<Timestamp> {
 
 /// Returns whether a Secret has one of the keys, under whatever name but that of an old one: it may be made of the whole file.
 pub(super) fn has(secret: &Value, keys: &[SecretString]) -> bool {
-    let values = secret["data"].as_object().into_iter().flatten().filter(|(name, _)| *name != OLD);
-    let mut values = values.filter_map(|(_, value)| STANDARD.decode(value.as_str()?).ok());
+    let texts = |field: &'static str| {
+        let entries = secret[field].as_object().into_iter().flatten();
+        entries.filter(|(name, _)| *name != OLD).filter_map(|(_, value)| value.as_str())
+    };
+
+    let decoded = texts("data").filter_map(|text| STANDARD.decode(text).ok());
+    let mut values = decoded.chain(texts("stringData").map(Vec::from));
     values.any(|value| keys.iter().any(|key| value.trim_ascii() == key.expose_secret().as_bytes()))
 }
 

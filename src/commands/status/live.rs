@@ -72,11 +72,11 @@ impl Looked {
     }
 
     /// Returns the context that suggested commands need instead of `--context`: the configured one, or a placeholder if
-    /// the flag selects another site.
+    /// the context that was used leads to another site.
     pub(super) fn context(&self, incident: &Incident, sites: &Sites) -> Option<&str> {
         let id = cluster_id(incident, sites);
         let is_other_site = unobserved(self.clusters.get(&id)?).any(|reason| reason.is_other_site);
-        self.fleet.config().context(&id).or(is_other_site.then_some("NAME"))
+        if is_other_site { Some("NAME") } else { self.fleet.config().context(&id) }
     }
 
     /// Returns what is shown of an incident's cluster.

@@ -25,6 +25,8 @@ pub(super) struct Live {
     pub(super) logs: Vec<Log>,
     /// The Secrets of its storages, where they may be read.
     pub(super) secrets: Secrets,
+    /// See [`LiveCluster::identity_note`].
+    pub(super) identity_note: Option<String>,
 }
 
 /// Returns whether the cluster is to be asked: where a flag names it, or nothing else gives evidence and a way leads there.
@@ -55,7 +57,7 @@ pub(super) fn gather(
         subject.cluster = vec![name];
     }
 
-    let LiveCluster { client: cluster, namespace, name, .. } = live;
+    let LiveCluster { client: cluster, namespace, name, identity_note, .. } = live;
     let start = Snapshot { at: now, server: cluster.describe(), namespace, name, ..Snapshot::default() };
     let mut snapshot = ask::objects(&cluster, start)?;
     snapshot.mask();
@@ -70,7 +72,7 @@ pub(super) fn gather(
         Secrets::default()
     };
     snapshot.mask();
-    Ok(Live { snapshot, logs, secrets })
+    Ok(Live { snapshot, logs, secrets, identity_note })
 }
 
 /// Returns how the API server is reached; one question may take less than all of them, so that one that hangs costs no other.
