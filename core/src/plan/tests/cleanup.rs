@@ -63,7 +63,7 @@ fn a_storage_goes_once_no_backup_is_there() {
     assert!(!gone(&unseen));
     unseen.says(
         "backups-not-read",
-        "warn: storages stay, since nobody looked for backups there: `minio-a`\n  hint: --context NAME",
+        "warn: storages stay, because their Backups were not read: `minio-a`\n  hint: --context NAME",
     );
     let needed = held(cleanup(), &[("minio-a", 3), ("archive", 1)]);
     assert!(!gone(&needed));

@@ -12,5 +12,6 @@ mod place;
 mod repository;
 mod resume;
 mod schedule;
+mod site_shared;
 mod stage;
 mod volume;
