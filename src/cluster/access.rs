@@ -53,6 +53,12 @@ impl Access {
         Self { context: context.cloned(), kubeconfig: kubeconfig.cloned(), deadline, request_timeout }
     }
 
+    /// Returns the current context of the kubeconfig, if there is a usable one. Contacts no server.
+    pub fn current_context(&self) -> Option<String> {
+        let paths = kubeconfigs(self).ok()??;
+        Some(kubeconfig::read(&paths).ok()?.context(None).ok()?.name)
+    }
+
     /// Returns whether a context or a kubeconfig is named explicitly.
     pub fn is_named(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()

@@ -72,6 +72,7 @@ impl Recovery {
 
         let changed = self.plan.clusters.iter().filter(|plan| !plan.effect.is_empty()).map(|plan| &plan.cluster.id);
         let planned: BTreeMap<_, _> = changed.map(|id| (id, access_for(&self.config, id, &options.access))).collect();
+        let current_context = options.access.current_context();
         let mut blocks = Vec::new();
 
         for plan in &self.plan.clusters {
@@ -84,7 +85,11 @@ impl Recovery {
 
             let (root, current) = in_base.get(id).with_context(|| format!("`{id}` is not in the base"))?;
             check_context(&fleet, &planned, id, root)?;
-            blocks.push(write_block(plan, current, root, access, &suspender)?);
+
+            // The current context may change before the script, or its later steps, are run.
+            let access =
+                Access { context: access.context.clone().or_else(|| current_context.clone()), ..access.clone() };
+            blocks.push(write_block(plan, current, root, &access, &suspender)?);
         }
 
         Ok(render_script(&blocks, &options.propose))

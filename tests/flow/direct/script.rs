@@ -245,3 +245,14 @@ fn a_folder_that_two_sites_deploy_is_refused() {
     let run = world.leeward(&[&rotate[..], &ONLY_EU].concat());
     assert!(run.code == 3 && run.stderr.contains("the script would change only one"), "{run:?}");
 }
+
+#[test]
+fn the_current_context_is_written_into_every_command() {
+    let world = create_sites(&[]);
+    let kubeconfig = crate::flow::api::server(&world, []);
+
+    let run = plan(&world, &[ONLY_EU, ["--kubeconfig", kubeconfig.to_str().unwrap()]].concat());
+
+    let commands: Vec<&str> = run.stdout.lines().filter(|line| line.contains("kubectl ")).collect();
+    assert!(commands.len() > 2 && commands.iter().all(|line| line.contains("--context prod-a")), "{run:?}");
+}
