@@ -20,8 +20,8 @@ use crate::model::path::RepoPath;
 use crate::model::yaml::has_same_values;
 use crate::plan::{Change, ClusterPlan};
 use crate::redact::secret_values;
-use crate::render::edit;
-use crate::render::overlay::{ActivationMethod, FILES, Site, render};
+use crate::render::edit::{self, PatchTarget};
+use crate::render::overlay::{ActivationMethod, FILES, Overlay, Site, lenient_patch_target, patch_target, render};
 use crate::render::proof::{Claim, Mismatch, prove};
 use crate::render::variables::Variables;
 use crate::survey::kustomization::Kustomization;
@@ -203,11 +203,23 @@ impl RootRecovery<'_> {
     ) -> anyhow::Result<Option<Changes>> {
         let incident = plan.incident.as_ref().context("the plan was refused")?;
         let shown = plan.cluster.id.short();
-        let site = Site { root: &plan.cluster.id.root, folder, shown: &shown };
-        let overlay = render(&site, incident, &self.restore_variables(plan, &seen.backup.value)?, seen, one.method)?;
+        let planned = self.restore_variables(plan, &seen.backup.value)?;
+        let render_with = |target| {
+            let site = Site { root: &plan.cluster.id.root, folder, shown: &shown, target };
+            render(&site, incident, &planned, seen, one.method)
+        };
         let kustomization = &self.root.kustomization;
         let from = if one.is_kept { changes } else { &without };
         let bytes = bytes(self.files, kustomization, from)?;
+
+        // A merged overlay whose target has the plain namespace is not changed for that reason alone.
+        let is_merged = |overlay: &Overlay| match one.method {
+            ActivationMethod::Component => self.has_files(overlay),
+            ActivationMethod::Append => edit::insert(&bytes, &overlay.item).is_ok_and(|edited| edited == bytes),
+        };
+        let exact = one.is_kept.then(|| render_with(patch_target(&seen.carrier.object))).transpose()?;
+        let overlay = exact.filter(is_merged).map_or_else(|| render_with(self.choose_target(seen)), Ok)?;
+
         let edited =
             edit::insert(&bytes, &overlay.item).with_context(|| format!("failed to edit `{kustomization}`"))?;
         if one.is_kept && edited != bytes {
@@ -215,10 +227,7 @@ impl RootRecovery<'_> {
         }
 
         // Rendering the same overlay again must not undo the work of a formatter.
-        let is_unchanged = overlay.files.iter().all(|(path, rendered)| {
-            self.files.read(path.as_str()).is_ok_and(|existing| has_same_values(&existing, rendered))
-        });
-        if one.is_kept && is_unchanged {
+        if one.is_kept && self.has_files(&overlay) {
             return Ok(Some(changes.clone()));
         }
 
@@ -226,6 +235,25 @@ impl RootRecovery<'_> {
         changes.extend(overlay.files.into_iter().map(|(path, bytes)| (path, Some(bytes))));
         changes.insert(kustomization.clone(), Some(edited));
         Ok(Some(changes))
+    }
+
+    /// Returns whether the base has the files of an overlay, in any formatting.
+    fn has_files(&self, overlay: &Overlay) -> bool {
+        overlay.files.iter().all(|(path, rendered)| {
+            self.files.read(path.as_str()).is_ok_and(|existing| has_same_values(&existing, rendered))
+        })
+    }
+
+    /// Returns the target of a new patch. It requires the namespace only if that tells clusters of the root apart.
+    pub(super) fn choose_target(&self, seen: &Cluster) -> PatchTarget {
+        let object = &seen.carrier.object;
+        let ids = self.root.built.built.objects.iter().map(|built| &built.object.id);
+
+        // kustomize also matches the name that an object had before it got a prefix, a suffix or the value of a variable.
+        let may_match = |name: &str| name.contains(&object.name) || object.name.contains('$');
+        let namespaces: BTreeSet<_> =
+            ids.filter(|id| id.kind == object.kind && may_match(&id.name)).map(|id| &id.namespace).collect();
+        if namespaces.len() > 1 { patch_target(object) } else { lenient_patch_target(object) }
     }
 
     /// Returns the changes of a plan with the Flux variables of `spec`, the backup spec that they will be applied to.

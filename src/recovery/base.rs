@@ -9,6 +9,7 @@ use super::at_once::at_once;
 use super::branches::{self, Branches};
 use super::config::config;
 use super::left_out::Broken;
+use super::misplaced_overlay::describe_misplaced;
 use super::plain_folder::{Conversion, build_manifests, check_nested_incidents, convert_root, is_refusal};
 use super::readers::Readers;
 use super::request::RecoveryRequest;
@@ -398,7 +399,7 @@ fn found(files: &[IncidentFile], roots: &[Root]) -> anyhow::Result<(Vec<FoundInc
             Ok(incident) if placed(&file.path.parent(), &incident) => {
                 found.push(FoundIncident { folder: file.path.parent(), incident });
             }
-            Ok(_) => strange.push(left_out(&file.path, "it names a different root or incident than its folder")),
+            Ok(incident) => strange.push(describe_misplaced(file, &incident)),
             Err(error) if is_near => return Err(error),
             Err(error) => strange.push(left_out(&file.path, &error.root_cause().to_string())),
         }

@@ -8,6 +8,7 @@ use super::base::BaseState;
 use super::branches::Branches;
 use super::clusters::Choice;
 use super::diagnosis::{self, Diagnosis};
+use super::ineffective_overlay::find_proposed_repairs;
 use super::request::RecoveryRequest;
 use crate::cli::IncidentArgs;
 use crate::failure::{Failure, refused, usage};
@@ -172,13 +173,14 @@ fn is_same(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
 }
 
 /// Refuses to leave out clusters that the branch recovers already: their overlays would go from it.
-fn refuse_partial(state: &BaseState, branches: &Branches, branch: &str, chosen: &[Choice]) -> Result<(), Failure> {
+fn refuse_partial(state: &BaseState, branches: &Branches, branch: &str, chosen: &[Choice]) -> anyhow::Result<()> {
     let of_branch = branches.open.iter().filter(|(name, _)| name == branch).map(|(_, incident)| incident);
     let ids: BTreeSet<ClusterId> =
         chosen.iter().flat_map(|choice| ClusterName::matching_ids(&choice.cluster)).collect();
     // A cluster that is gone from a base that was read whole has nothing left to recover.
     let is_there = |incident: &&Incident| !state.is_whole || state.find_cluster(incident).is_some();
     let left: Vec<String> = of_branch
+        .chain(find_proposed_repairs(state, branch)?)
         .filter(|incident| !ids.contains(&incident.cluster.id()))
         .filter(is_there)
         .map(|incident| incident.cluster.shown())
@@ -192,12 +194,12 @@ fn refuse_partial(state: &BaseState, branches: &Branches, branch: &str, chosen: 
             "branch `{branch}` also has `{}`: merge it first, or prove each cluster with --verdict",
             left.join("`, `")
         );
-        return Err(refused(fact).hint(format!("leeward status --incident {}", quoted(id))));
+        return Err(refused(fact).hint(format!("leeward status --incident {}", quoted(id))).into());
     }
     let all = chosen.iter().map(|choice| choice.cluster.to_string()).chain(left.iter().cloned());
     let flags: Vec<String> = all.map(|cluster| format!("--cluster {}", quoted(&cluster))).collect();
     let fact = format!("branch `{branch}` also recovers `{}`, which this run would remove", left.join("`, `"));
-    Err(refused(fact).hint(flags.join(" ")))
+    Err(refused(fact).hint(flags.join(" ")).into())
 }
 
 /// Returns a text on one line and without what could be a secret: what has no shape of its own, or hides another,

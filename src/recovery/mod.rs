@@ -17,12 +17,14 @@ mod direct;
 mod failed_storages;
 mod fleet;
 mod incident;
+mod ineffective_overlay;
 mod installations;
 mod instances;
 mod left_behind;
 mod left_out;
 mod live;
 mod manual_change;
+mod misplaced_overlay;
 mod neighbours;
 mod outage;
 mod overriding_field;
@@ -65,6 +67,7 @@ use at_once::at_once;
 use base::{BaseState, Changes, patched};
 use clusters::{Choice, Selection};
 use incident::Found;
+use ineffective_overlay::IneffectiveOverlays;
 use neighbours::Neighbours;
 use without_incident::BaseWithoutIncident;
 
@@ -76,6 +79,7 @@ pub use config::{config_in, config_text, uncommitted_config};
 pub use diagnosis::Diagnosis;
 pub use direct::DirectOptions;
 pub use fleet::load_fleet;
+pub use misplaced_overlay::describe_misplaced;
 pub use outage::storages_in_use;
 pub use plain_folder::build_manifests;
 pub use request::RecoveryRequest;
@@ -139,6 +143,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     state.target = choose_target(&state, &chosen, question)?;
     let found = incident::find(&state, &chosen, now)?;
     let ids: BTreeSet<ClusterId> = chosen.iter().map(|choice| choice.cluster.clone()).collect();
+    let ineffective = IneffectiveOverlays::restore(&mut state, &found, &ids);
     let unmoved = state.without((&found.id, found.stage), &ids)?;
     let live = live::LiveBackups::new(&state, &ids);
     let subjects = subject::subjects(&state, &live, &unmoved, &chosen, &found)?;
@@ -146,6 +151,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     live.count_by_storage(&mut subjects, found.stage)?;
     let unread = unread(request, &subjects);
     let mut plan = plan::plan(&asked(request, &found)?, subjects, &state.clusters_except(&ids));
+    ineffective.report(&mut plan);
     installations::check_installations(&state, &mut plan)?;
     let (mut neighbours, mut proven) = (Neighbours::default(), None);
     if !plan.is_refused() {
@@ -161,8 +167,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     findings.extend(left_behind::find_left_behind(&state, &chosen, &left_out, &plan)?);
     findings.extend(unselected);
     findings.extend(neighbours.findings.iter().cloned());
-    findings.extend(found.findings);
-    findings.extend(unread);
+    findings.extend(found.findings.into_iter().chain(unread));
     findings.extend(assumed(&state, &chosen, proven.as_ref()));
     let is_chosen = |path: &RepoPath| chosen.iter().any(|choice| choice.cluster.root == *path);
     findings.extend(state.unset.iter().filter(|(root, _)| is_chosen(root)).map(|(_, finding)| finding.clone()));

@@ -133,7 +133,13 @@ fn of_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<Option<Outage
         };
     };
     if state.request.incident.stage != Stage::Protect && open.iter().any(|incident| incident.id != first.id) {
-        return Err(usage("several incidents are open").hint(format!("--incident {}", quoted(&first.id))));
+        // A failback undoes a chain of incidents from its start. Other stages continue at its end.
+        let suggested = match state.request.incident.stage {
+            Stage::Failback => open.iter().min_by_key(|incident| &incident.opened_at),
+            _ => open.iter().find(|incident| !state.incidents_in_base().any(|later| later.moved_on_from(incident))),
+        };
+        let id = quoted(&suggested.unwrap_or(first).id);
+        return Err(usage("several incidents are open").hint(format!("--incident {id}")));
     }
     let is_one = open.iter().all(|incident| incident.from.endpoint == first.from.endpoint);
     let endpoint = Some(first.from.endpoint.clone());

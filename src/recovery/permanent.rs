@@ -17,13 +17,13 @@ use crate::kustomize::{Cache, Options, build};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
-use crate::model::object::PXC_KIND;
+use crate::model::object::{ObjectId, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::plan::{Change, ClusterPlan};
 use crate::render::edit::{self, Item};
 use crate::render::manifest;
 use crate::render::merge_patch::MergePatch;
-use crate::render::overlay::{ActivationMethod, patch_target};
+use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::find_replaced;
 use crate::survey::kustomization::Kustomization;
 
@@ -204,7 +204,7 @@ impl PermanentWriter<'_> {
         let patch = MergePatch::new(spec, &self.recovery.restore_variables(plan, spec)?)?;
 
         let may_extend = !matches!(strategy, Strategy::NewPatch | Strategy::JsonPatch);
-        let extended = if may_extend { self.extend_existing_patch(&patch, &seen, changes)? } else { None };
+        let extended = if may_extend { self.extend_existing_patch(&patch, id, &seen, changes)? } else { None };
         let file = if let Some(file) = extended {
             file
         } else {
@@ -247,16 +247,25 @@ impl PermanentWriter<'_> {
     fn extend_existing_patch(
         &self,
         patch: &MergePatch,
+        id: &ClusterId,
         seen: &Cluster,
         changes: &mut Changes,
     ) -> anyhow::Result<Option<RepoPath>> {
         let kustomization_file = &self.recovery.root.kustomization;
         let kustomization =
             Kustomization::parse(kustomization_file, &bytes(self.state.files, kustomization_file, changes)?)?;
-        let target = Some(patch_target(&seen.carrier.object));
+
+        // The entry may be from before the namespace moved into or out of the manifest.
+        let object = &seen.carrier.object;
+        let objects = [object.namespace.clone(), id.namespace.clone(), None]
+            .map(|namespace| ObjectId { namespace, ..object.clone() });
+        let mut targets = objects.iter().map(|object| Some(lenient_patch_target(object))).collect::<Vec<_>>();
+        targets.push(Some(patch_target(object)));
+
         let entries = kustomization.field("patches").and_then(Value::as_array).into_iter().flatten();
         let mut items = entries.filter_map(|entry| Item::deserialize(entry).ok());
-        let Some(item) = items.rfind(|item| item.target == target && item.path.starts_with(PATCH_PREFIX)) else {
+        let Some(item) = items.rfind(|item| targets.contains(&item.target) && item.path.starts_with(PATCH_PREFIX))
+        else {
             return Ok(None);
         };
 
@@ -289,7 +298,7 @@ impl PermanentWriter<'_> {
     /// Adds an entry to the end of the root's `patches`.
     fn append_patch(&self, path: &str, seen: &Cluster, changes: &mut Changes) -> anyhow::Result<()> {
         let kustomization = &self.recovery.root.kustomization;
-        let item = Item { path: path.to_owned(), target: Some(patch_target(&seen.carrier.object)) };
+        let item = Item { path: path.to_owned(), target: Some(self.recovery.choose_target(seen)) };
         let edited = edit::insert(&bytes(self.state.files, kustomization, changes)?, &item)
             .with_context(|| format!("failed to edit `{kustomization}`"))?;
 

@@ -32,6 +32,7 @@ mod key_expiry;
 mod layout;
 mod main_job;
 mod output;
+mod overlay_drift;
 mod plain_folders;
 mod planned_move;
 mod preview;

@@ -19,15 +19,18 @@ use crate::model::shell::quoted;
 pub(super) fn cleanup(request: &Request, subject: &Subject) -> Result<Desired, Finding> {
     let current = &subject.current.backup;
     subject.incident_in_base.as_ref().map_or(Ok(()), |opened| refuse_unfinished(opened, subject))?;
-    let old = old(request, subject)?;
-    let is_needed = |held: &BTreeMap<String, usize>| old.iter().any(|name| held.contains_key(name));
+
+    // A Backup on a storage that is still in use needs the old binlogs too.
+    let left = find_left_storages(request, subject)?;
+    let old: Vec<String> = left.iter().filter(|name| !current.uses(name)).cloned().collect();
+    let is_needed = |held: &BTreeMap<String, usize>| left.iter().any(|name| held.contains_key(name));
     let gone = match &subject.held {
         Some(held) if !is_needed(held) => old.as_slice(),
         _ => &[],
     };
     let is_all = subject.incident_in_base.as_ref().is_none_or(|opened| opened.stage == Stage::Failback);
     if is_all && gone.len() < old.len() {
-        return Err(Finding { level: Level::Refuse, ..kept(subject, &old) });
+        return Err(Finding { level: Level::Refuse, ..kept(subject, &old, &left) });
     }
     let mut block = current.value.clone();
     if let Some(storages) = block["storages"].as_object_mut() {
@@ -97,8 +100,8 @@ fn refuse_unfinished(opened: &Incident, subject: &Subject) -> Result<(), Finding
     Err(Finding::refuse("cleanup-early", fact).hint(hint))
 }
 
-/// Returns the storages that were left and that nothing writes to: those that failed, or after their return the others.
-fn old(request: &Request, subject: &Subject) -> Result<Vec<String>, Finding> {
+/// Returns the storages that were left: those that failed, or after their return the others.
+fn find_left_storages(request: &Request, subject: &Subject) -> Result<Vec<String>, Finding> {
     let current = &subject.current.backup;
     let is_old = |name: &String| match &subject.incident_in_base {
         Some(opened) if opened.stage == Stage::Failback => !subject.bare.backup.storages.contains_key(name),
@@ -119,15 +122,16 @@ fn old(request: &Request, subject: &Subject) -> Result<Vec<String>, Finding> {
         None if old.is_empty() && subject.incident_in_base.is_none() => {
             Err(Finding::refuse("storage-missing", format!("the cluster has no storage `{}`", subject.storage)))
         }
-        None => Ok(old.into_iter().filter(|name| !current.uses(name)).collect()),
+        None => Ok(old),
     }
 }
 
 /// Says what goes, what stays, and what nobody looked at.
-pub(super) fn findings(subject: &Subject, desired: &Desired) -> Vec<Finding> {
+pub(super) fn findings(request: &Request, subject: &Subject, desired: &Desired) -> Vec<Finding> {
     let (was, now) = (&subject.current.backup.storages, &desired.backup.storages);
     let stays: Vec<String> = desired.affected.storages.iter().filter(|name| now.contains_key(*name)).cloned().collect();
-    let mut findings: Vec<Finding> = (!stays.is_empty()).then(|| kept(subject, &stays)).into_iter().collect();
+    let left = find_left_storages(request, subject).unwrap_or_default();
+    let mut findings: Vec<Finding> = (!stays.is_empty()).then(|| kept(subject, &stays, &left)).into_iter().collect();
     let is_named = |secret: &str| now.values().any(|storage| storage.credentials_secret() == Some(secret));
     let mut unused: Vec<&str> =
         was.values().filter_map(Storage::credentials_secret).filter(|one| !is_named(one)).collect();
@@ -147,8 +151,8 @@ pub(super) fn findings(subject: &Subject, desired: &Desired) -> Vec<Finding> {
     findings
 }
 
-/// Says why storages stay in the manifests.
-fn kept(subject: &Subject, storages: &[String]) -> Finding {
+/// Says why storages stay in the manifests. The Backups on any storage of `left` need them.
+fn kept(subject: &Subject, storages: &[String], left: &[String]) -> Finding {
     let names = storages.join("`, `");
     let Some(held) = &subject.held else {
         let fact = format!("storages stay, because their Backups were not read: `{names}`");
@@ -158,9 +162,9 @@ fn kept(subject: &Subject, storages: &[String]) -> Finding {
         };
         return Finding { hint, ..Finding::warn("backups-not-read", fact) };
     };
-    let count: usize = storages.iter().filter_map(|name| held.get(name)).sum();
+    let count: usize = left.iter().filter_map(|name| held.get(name)).sum();
     let fact = format!("storages stay while Backups need them, {count} now: `{names}`");
-    let storage = storages.iter().find(|name| held.contains_key(*name)).unwrap_or(&storages[0]);
+    let storage = left.iter().find(|name| held.contains_key(*name)).unwrap_or(&storages[0]);
     let (cluster, storage) = (quoted(&subject.current.id.to_string()), quoted(storage));
     Finding::warn("backups-held", fact).hint(format!("leeward backups --cluster {cluster} --storage {storage}"))
 }

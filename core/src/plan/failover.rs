@@ -34,7 +34,7 @@ pub(super) fn failover(
     let mut draft = Draft { to: To { target: target.name().to_owned(), ..draft.to }, ..draft };
     let backup = &subject.bare.backup;
     let moved: Vec<&Schedule> = backup.schedules.iter().filter(|schedule| affected.covers(&schedule.storage)).collect();
-    let split = place.can_split() && crons_meet(&moved, subject, place.listed());
+    let split = place.can_split() && crons_meet(&moved, subject, target.name());
     for schedule in &moved {
         let original = schedule::original(&schedule.name, &subject.history);
         let entry = place.entry(split.then_some(original), &backup.storages[&schedule.storage])?;
@@ -63,9 +63,8 @@ fn refuse_same_endpoint(
 }
 
 /// Returns whether two of the moved schedules, or one of them and one that writes there already, can share a minute.
-fn crons_meet(moved: &[&Schedule], subject: &Subject, listed: Option<&str>) -> bool {
-    let resident = listed.map(|name| subject.bare.backup.schedules_on(name).collect()).unwrap_or_default();
-    let resident: Vec<&Schedule> = resident;
+fn crons_meet(moved: &[&Schedule], subject: &Subject, storage: &str) -> bool {
+    let resident: Vec<&Schedule> = subject.bare.backup.schedules_on(storage).collect();
     let meets = |(index, schedule): (usize, &&Schedule)| {
         let others = moved[index + 1..].iter().chain(&resident);
         others.into_iter().any(|other| cron::can_meet(&schedule.cron, &other.cron))

@@ -8,6 +8,7 @@ mod changes;
 mod cleanup;
 mod desired;
 mod draft;
+mod drift;
 mod failback;
 mod failover;
 mod guard;
@@ -31,6 +32,7 @@ use serde::Serialize;
 pub use affected::endpoint_of;
 pub use changes::{Change, StorageRole};
 pub use cleanup::keep_storages;
+pub use drift::{check_added_schedules, find_returned_schedule};
 pub(crate) use failover::POD_FIELDS;
 pub use failover::kept_target;
 pub use incident::{again, incident_id, open_incident};
@@ -127,7 +129,7 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
     match desired(request, &subject) {
         Ok(desired) => {
             let mut findings = match request.stage {
-                Stage::Cleanup => cleanup::findings(&subject, &desired),
+                Stage::Cleanup => cleanup::findings(request, &subject, &desired),
                 Stage::Failback => {
                     let again = retention::counted_again(&subject, &desired);
                     failback::findings(&subject, &desired).into_iter().chain(again).collect()
@@ -136,6 +138,12 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
                     guard::check(&guard::Context { request, subject: &subject, desired: &desired })
                 }
             };
+            if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup) {
+                for incident in subject.below.iter().chain([&desired.incident]) {
+                    let history: Vec<Incident> = subject.history.iter().chain([&desired.incident]).cloned().collect();
+                    findings.extend(check_added_schedules(incident, &desired.backup, &history));
+                }
+            }
             locations::require_locations(&desired.backup, &mut findings);
             let incident = Some(desired.incident);
             let current = &subject.current.backup;
@@ -186,6 +194,10 @@ fn refuse_passed_stage(request: &Request, subject: &Subject) -> Result<(), Findi
     let Some(opened) = subject.incident_in_base.as_ref().filter(|opened| opened.stage > request.stage) else {
         return Ok(());
     };
+    if drift::needs_protect_again(opened, &subject.current.backup, &subject.history) {
+        return Ok(());
+    }
+
     let (id, stage) = (&opened.id, opened.stage.word());
     Err(Finding::refuse("stage-passed", format!("incident `{id}` is already at stage {stage}"))
         .hint(format!("--stage {stage}")))

@@ -115,9 +115,16 @@ fn places<'a>(
 ) -> Places<'a> {
     let planned = plans.iter().map(|plan| (&plan.cluster, of(plan)));
     let rest = others.iter().map(|cluster| (cluster, (&cluster.backup, cluster.backup.pitr_on())));
+
+    let mut name_counts: BTreeMap<String, usize> = BTreeMap::new();
+    for cluster in plans.iter().map(|plan| &plan.cluster).chain(others) {
+        *name_counts.entry(cluster.id.short()).or_default() += 1;
+    }
+
     let mut places = Places::new();
     for (index, (cluster, (backup, binlogs))) in planned.chain(rest).enumerate() {
-        let id = cluster.id.short();
+        let short = cluster.id.short();
+        let id = if name_counts[&short] > 1 { cluster.id.to_string() } else { short };
         let schedules = backup.schedules.iter().map(|schedule| {
             let name = format!("schedule `{}` of {id}", schedule.name);
             (name, Some(schedule.cron.as_str()), schedule.storage.as_str())

@@ -7,12 +7,13 @@ use serde_json::{Value, json};
 use super::affected::Affected;
 use super::changes::changes;
 use super::desired::{Desired, read};
+use super::drift::find_returned_schedule;
 use super::incident::again;
 use super::request::{Request, Subject};
 use super::retention;
 use crate::model::backup::{Backup, Storage};
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
 use crate::model::shell::quoted;
 
 /// Returns what stage `resume` wants.
@@ -42,6 +43,7 @@ pub(super) fn resume(request: &Request, subject: &Subject) -> Result<Desired, Fi
     } else {
         refuse_taken_over(opened, current, &subject.history)?;
         refuse_elsewhere(opened, current)?;
+        refuse_returned(opened, current, &subject.history)?;
         if let Some(enabled) = block.pointer_mut("/pitr/enabled") {
             *enabled = Value::Bool(true);
         }
@@ -52,11 +54,33 @@ pub(super) fn resume(request: &Request, subject: &Subject) -> Result<Desired, Fi
     let incident = Incident {
         stage: Stage::Resume,
         confirmed_backup: subject.proof.backup().map(str::to_owned).or(request.confirmed_backup.clone()).or(believed),
+        schedules: remaining_schedules(opened, subject),
         ..opened.clone()
     };
     let affected = Affected { storages: opened.from.storages.clone(), endpoint: opened.from.endpoint.clone() };
     let changes = changes(&subject.bare.backup, &backup, &incident)?;
     Ok(Desired { affected, backup, incident, changes, stages: 2 })
+}
+
+/// Returns the moved schedules of an outage without those that were deleted from the manifests since.
+fn remaining_schedules(opened: &Incident, subject: &Subject) -> Vec<MovedSchedule> {
+    let current = &subject.current.backup;
+    let mut remaining = opened.schedules.clone();
+    remaining
+        .retain(|moved| current.schedule(&moved.now).is_some() || subject.bare.backup.schedule(&moved.was).is_some());
+
+    // Another incident may have renamed a schedule, and a planned move finds storages by a schedule's position.
+    let is_certain = opened.action.is_outage() && subject.history.is_empty() && !remaining.is_empty();
+    if is_certain { remaining } else { opened.schedules.clone() }
+}
+
+/// Refuses to resume again while a moved schedule is back on the failed storage: this stage would leave it there.
+fn refuse_returned(opened: &Incident, current: &Backup, history: &[Incident]) -> Result<(), Finding> {
+    let returned = find_returned_schedule(opened, current, history).filter(|_| opened.stage == Stage::Resume);
+    let Some(schedule) = returned else { return Ok(()) };
+
+    let fact = format!("schedule `{}` writes to `{}` again", schedule.name, schedule.storage);
+    Err(Finding::refuse("schedule-changed", fact).hint(again(opened)))
 }
 
 /// Refuses an incident if a storage of it failed meanwhile and a later one moved the backups.
@@ -73,7 +97,9 @@ fn refuse_changed(opened: &Incident, current: &Backup) -> Result<(), Finding> {
         let is_old = opened.from.storages.contains(&schedule.storage);
         let is_new = opened.to.storages.contains(&schedule.storage);
         let fact = match known(&schedule.name) {
-            None if is_old => format!("schedule `{}` is new and would stay on `{}`", schedule.name, schedule.storage),
+            None if is_old && !opened.has_moved() => {
+                format!("schedule `{}` is new and would stay on `{}`", schedule.name, schedule.storage)
+            }
             Some(_) if !is_old && !is_new => {
                 format!("schedule `{}` now writes to `{}`", schedule.name, schedule.storage)
             }

@@ -44,6 +44,8 @@ pub struct Site<'a> {
     pub folder: &'a RepoPath,
     /// The cluster's name for people.
     pub shown: &'a str,
+    /// What selects the cluster.
+    pub target: PatchTarget,
 }
 
 /// Returns the overlay for a cluster as the method sees it.
@@ -57,7 +59,7 @@ pub fn render(
     seen: &Cluster,
     method: ActivationMethod,
 ) -> anyhow::Result<Overlay> {
-    let target = patch_target(&seen.carrier.object);
+    let target = site.target.clone();
     let patch = patch::patch(incident, changes, seen, site.shown)?;
     let kept = template::render("incident.yaml.j2", &json!({"i": incident}))?;
     let mut files =
@@ -92,6 +94,18 @@ pub fn patch_target(object: &ObjectId) -> PatchTarget {
         name: escaped(&object.name),
         namespace: object.namespace.as_deref().map(escaped),
     }
+}
+
+/// Returns a target that still matches after the namespace moves from the manifest to the root or the controller.
+///
+/// Both set it after the patches ran, and kustomize matches an object without a namespace as `default`. A target
+/// without any namespace would also select a cluster of the same name that is added in another namespace later.
+pub fn lenient_patch_target(object: &ObjectId) -> PatchTarget {
+    let mut target = patch_target(object);
+    if let Some(namespace) = target.namespace.as_mut().filter(|namespace| *namespace != "default") {
+        *namespace = format!("({namespace}|default)");
+    }
+    target
 }
 
 /// Returns a kustomization that lists files of its folder.

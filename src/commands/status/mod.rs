@@ -2,6 +2,7 @@
 //! nothing. If one incident cannot be read, the answer still has the others, and the run fails.
 
 mod asked;
+mod drift;
 mod keys;
 mod kustomizations;
 mod landed;
@@ -60,6 +61,7 @@ fn read(args: &StatusArgs, now: Timestamp) -> anyhow::Result<(StatusReport, Opti
     let unbuilt = sites.unbuilt(&base, args);
     findings.extend(unbuilt.iter().map(|failure| Finding::warn("root-unbuildable", failure.fact.clone())));
     sites.judge(&mut rows);
+    findings.extend(drift::check_additions(&rows, &standing, &sites, args));
     // A later incident goes when backups come home.
     let home: BTreeSet<ClusterId> = rows.iter().filter(|row| row.is_in_base()).filter_map(Row::came_home).collect();
     let is_home = |name: &ClusterName| ClusterName::matching_ids(&name.id()).iter().any(|id| home.contains(id));

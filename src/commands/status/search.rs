@@ -11,7 +11,7 @@ use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
-use crate::recovery::{Branches, placed};
+use crate::recovery::{Branches, describe_misplaced, placed};
 use crate::report::{Standing, lasting};
 use crate::survey;
 
@@ -54,11 +54,7 @@ impl<'a> Search<'a> {
             let folder = file.path.parent();
             match file.read() {
                 Ok(incident) if placed(&folder, &incident) => rows.push(self.row(folder, incident)?),
-                Ok(_) => {
-                    let fact =
-                        format!("`{}` is ignored: it names a different root or incident than its folder", file.path);
-                    findings.push(Finding::warn("incident-strange", fact));
-                }
+                Ok(incident) => findings.push(describe_misplaced(&file, &incident)),
                 Err(why) => {
                     let fact = format!("`{}` cannot be read: {}", file.path, why.fact);
                     rows.push(Row::unreadable(&folder, &file.root, fact));

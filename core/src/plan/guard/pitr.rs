@@ -124,6 +124,13 @@ fn stays(context: &Context) -> Option<Finding> {
     let incident = &context.desired.incident;
     let has_moved = incident.has_moved() && !incident.schedules.is_empty();
     let storage = backup.storages.get(backup.pitr_on()?).filter(|_| has_moved)?;
+
+    // An earlier incident already moved the binlogs to this target.
+    let mut earlier = context.subject.history.iter().map(|earlier| &earlier.to);
+    if earlier.any(|to| to.target == incident.to.target && to.binlogs == storage.name) {
+        return None;
+    }
+
     let fact = format!(
         "point-in-time recovery stays on `{}`, at `{}`: if that storage failed too, it stops every backup",
         storage.name,

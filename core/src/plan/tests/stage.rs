@@ -1,6 +1,9 @@
 //! What stops a plan before anything is compared: the storage, the target, the order of stages, names.
 
+use serde_json::json;
+
 use super::fixture::Case;
+use crate::model::backup::Backup;
 use crate::model::incident::Stage;
 use crate::plan::Scope;
 
@@ -213,4 +216,22 @@ fn notes_when_the_new_key_ends_and_keeps_the_note() {
     let old = "storages: {minio-a: {annotations: {leeward/key-expires: '2026-12-01'}}}";
     assert_eq!(day(&Case::rotate(Some("a-keys-2")).base(old)).as_deref(), Some("never"));
     assert_eq!(day(&Case::rotate(Some("a-keys-2"))), None);
+}
+
+#[test]
+fn warns_about_a_schedule_added_on_the_failed_storage() {
+    let case = Case::resume().merged().know(|subject| {
+        for backup in [&mut subject.bare.backup, &mut subject.current.backup] {
+            let mut spec = backup.value.clone();
+            let added = json!({"name": "added", "schedule": "7 7 * * 0", "storageName": "minio-a"});
+            spec["schedule"].as_array_mut().unwrap().push(added);
+            *backup = Backup::read(&spec).unwrap();
+        }
+    });
+
+    case.says(
+        "schedule-left-behind",
+        "warn: schedule `added` of `prod:pxc-a/cluster1` still writes to `minio-a`, which incident `inc1` left\n  \
+         hint: leeward propose --incident inc1-2 --cluster prod:pxc-a/cluster1 --storage minio-a --to minio-b",
+    );
 }

@@ -1,0 +1,86 @@
+//! Finds backups that go to the old storage although a merged incident moved them.
+
+use std::collections::BTreeSet;
+
+use super::incident::{again, next_id};
+use crate::model::backup::{Backup, Schedule};
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::shell::quoted;
+
+/// Returns a schedule that the incident moved, and that writes to the old storage again.
+///
+/// `history` has the incidents of the cluster. One of them may have moved the schedule back on purpose.
+pub fn find_returned_schedule<'a>(
+    incident: &Incident,
+    backup: &'a Backup,
+    history: &[Incident],
+) -> Option<&'a Schedule> {
+    let mut schedules = backup.schedules.iter();
+    schedules.find(|schedule| is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history))
+}
+
+/// Warns about each schedule that was added on the old storage after the incident moved the others.
+pub fn check_added_schedules(incident: &Incident, backup: &Backup, history: &[Incident]) -> Vec<Finding> {
+    let is_added =
+        |schedule: &&Schedule| !is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history);
+    let warn = |schedule: &Schedule| {
+        let fact = format!(
+            "schedule `{}` of `{}` still writes to `{}`, which incident `{}` left",
+            schedule.name,
+            incident.cluster.shown(),
+            schedule.storage,
+            incident.id
+        );
+        Finding::warn("schedule-left-behind", fact).hint(suggest_move(incident, schedule, history))
+    };
+
+    backup.schedules.iter().filter(is_added).map(warn).collect()
+}
+
+/// Returns whether a resumed incident lost something that only stage protect sets.
+pub(super) fn needs_protect_again(incident: &Incident, backup: &Backup, history: &[Incident]) -> bool {
+    if incident.stage != Stage::Resume || history.iter().any(|later| later.moved_on_from(incident)) {
+        return false;
+    }
+
+    let to = &incident.to;
+    let mut storages = to.storages.iter().chain([&to.binlogs]);
+    storages.any(|name| !name.is_empty() && !backup.storages.contains_key(name))
+        || incident.moves_binlogs() && backup.pitr.storage.as_ref() != Some(&to.binlogs)
+        || find_returned_schedule(incident, backup, history).is_some()
+}
+
+fn is_recorded(incident: &Incident, schedule: &Schedule) -> bool {
+    incident.schedules.iter().any(|moved| moved.was == schedule.name || moved.now == schedule.name)
+}
+
+fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> bool {
+    let has_moved_back = |other: &Incident| {
+        other.opened_at > incident.opened_at
+            && other.action != Action::Rotate
+            && other.homes().contains(&schedule.storage)
+    };
+    incident.has_moved() && incident.from.storages.contains(&schedule.storage) && !history.iter().any(has_moved_back)
+}
+
+/// Returns the command that moves an added schedule to where the others are.
+fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> String {
+    let mut latest = incident;
+    while let Some(later) = history.iter().find(|later| later.has_moved() && later.moved_on_from(latest)) {
+        latest = later;
+    }
+    if latest.id == incident.id && incident.stage == Stage::Protect {
+        return again(incident);
+    }
+
+    let taken: BTreeSet<&str> = history.iter().map(|other| other.id.as_str()).collect();
+    format!(
+        "leeward propose --incident {} --cluster {} --storage {} --to {}{}",
+        quoted(&next_id(&incident.id, &taken)),
+        quoted(&incident.cluster.shown()),
+        quoted(&schedule.storage),
+        quoted(&latest.to.target),
+        if incident.action == Action::Move { " --action move" } else { "" }
+    )
+}
