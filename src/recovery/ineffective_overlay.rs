@@ -109,7 +109,7 @@ fn inspect_overlay(state: &BaseState, found: &Found, cluster: &Cluster) -> Optio
             incident.stage == Stage::Protect
                 && incident.to.storages.iter().any(|name| !actual.storages.contains_key(name))
         }
-        stage => stage == incident.stage || stage == Stage::Failback,
+        later => later == incident.stage || later == Stage::Failback,
     };
     if !needs_effect {
         return None;
