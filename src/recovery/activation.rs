@@ -24,6 +24,7 @@ use crate::render::edit::{self, PatchTarget};
 use crate::render::overlay::{ActivationMethod, FILES, Overlay, Site, lenient_patch_target, patch_target, render};
 use crate::render::proof::{Claim, Mismatch, prove};
 use crate::render::variables::Variables;
+use crate::survey::Controller;
 use crate::survey::kustomization::Kustomization;
 
 /// A root whose clusters are recovered. It knows nothing of other roots, so that several can be recovered at once.
@@ -300,8 +301,12 @@ impl RootRecovery<'_> {
         let (prefix, suffix, namespace) = (text("namePrefix"), text("nameSuffix"), text("namespace"));
         let by = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
         let filled = |text: &str| by.map_or_else(|| text.to_owned(), |by| by.text(text));
+        let mut owners = self.root.built.root.owners();
+        let has_target_namespace =
+            owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
+        let keeps_namespace = namespace.is_empty() && !has_target_namespace;
         let fits = |cluster: &&Cluster| {
-            let there = cluster.id.namespace.as_deref().filter(|_| namespace.is_empty()).map(filled);
+            let there = cluster.id.namespace.as_deref().filter(|_| keeps_namespace).map(filled);
             filled(&format!("{prefix}{}{suffix}", cluster.id.name)) == wanted.name
                 && (there.is_none() || there == wanted.namespace)
         };

@@ -90,8 +90,8 @@ fn one(case: &Case, count: &mut Count) {
     }
 }
 
-/// Returns whether a refusal names a fault that the case has: two backups would get one name in a buffer, or a block scalar
-/// ends a kustomization without a line ending, which nothing can be put behind.
+/// Returns whether a refusal names a fault that the case has: two backups would get one name in a buffer, the target
+/// already holds the binlogs, or a block scalar ends a kustomization without a line ending, which nothing can be put behind.
 fn is_guarded(case: &Case, run: &Run) -> bool {
     let says = |fact: &str| run.stderr.contains(fact) && run.stderr.contains("hint: ");
     let is_open = |(_, path): &(String, String)| {
@@ -100,7 +100,14 @@ fn is_guarded(case: &Case, run: &Run) -> bool {
             && text.contains("patch: |")
             && says("hint: end the last line of the file with a line break")
     };
-    (case.is_buffer && says("is refused: backup-name-shared: "))
+    let has_binlogs_on_target = case.args.iter().any(|word| word == "archive")
+        && case
+            .files
+            .values()
+            .any(|bytes| String::from_utf8_lossy(bytes).contains("enabled: true\n      storageName: archive"));
+
+    (has_binlogs_on_target && says("is refused: place-shared: "))
+        || (case.is_buffer && says("is refused: backup-name-shared: "))
         || (says("cannot add a line to `patches`") && case.roots.iter().any(is_open))
 }
 
@@ -203,6 +210,20 @@ fn keeps_the_laws_over_odd_kustomizations() {
 #[test]
 fn keeps_the_laws_under_late_patches() {
     at_least("keeps_the_laws_under_late_patches", Family::Late, |count| count.append);
+}
+
+#[test]
+fn passes_the_seeds_that_long_runs_found() {
+    if !has_program("passes_the_seeds_that_long_runs_found") {
+        return;
+    }
+
+    // Two clusters under a Flux `targetNamespace`, and a target that holds the binlogs.
+    let mut count = Count::default();
+    one(&case(37, Family::Late), &mut count);
+    one(&case(47, Family::Odd), &mut count);
+
+    assert_eq!(count.accepted, 2);
 }
 
 #[test]

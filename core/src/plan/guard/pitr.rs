@@ -136,7 +136,9 @@ fn stays(context: &Context) -> Option<Finding> {
         storage.name,
         storage.endpoint()
     );
-    Some(Finding::warn("pitr-stays", fact).hint(format!("--storage {}", quoted(&storage.name))))
+    // The target cannot also be the failed storage.
+    let hint = (storage.name != incident.to.target).then(|| format!("--storage {}", quoted(&storage.name)));
+    Some(Finding { hint, ..Finding::warn("pitr-stays", fact) })
 }
 
 /// Warns where no schedule moved: a Backup that succeeded was written to another place than the binlogs' new one.
