@@ -125,7 +125,9 @@ impl TwoSites {
     fn cleanup_flags(&self) -> String {
         let mut cluster: Value = serde_yaml::from_str(CLUSTER).unwrap();
         cluster["metadata"]["namespace"] = json!("db");
-        let built: Value = serde_yaml::from_str(&self.0.leeward(&["build", "eu"]).stdout).unwrap_or_default();
+        // Flux substitutes the variable before the API server, which accepts only a boolean there, sees it.
+        let manifest = self.0.leeward(&["build", "eu"]).stdout.replace("${PITR}", "true");
+        let built: Value = serde_yaml::from_str(&manifest).unwrap_or_default();
         cluster["spec"]["backup"] = built["spec"]["backup"].clone();
         let responses = [
             (path("db", "perconaxtradbclusterbackups", ""), backups(&[])),
