@@ -184,8 +184,7 @@ impl<'a> OldStorage<'a> {
 
         let has_name = self.names.contains(storage.name.as_str());
         let is_unresolved = |text: &str| text.contains(['$', '{']);
-        let url = &storage.value[storage.kind()]["endpointUrl"];
-        if is_unresolved(&url.to_string()) || has_name && self.endpoints.iter().any(|old| is_unresolved(old)) {
+        if storage.has_unresolved_endpoint() || has_name && self.endpoints.iter().any(|old| is_unresolved(old)) {
             return Some(Usage::Possible);
         }
 

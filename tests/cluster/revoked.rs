@@ -287,3 +287,38 @@ fn the_old_key_stays_while_discovery_skips_a_folder_with_a_cluster() {
 
     scene.stays("a cluster that Git has may still use the old key: `us`");
 }
+
+#[test]
+fn a_key_stays_if_git_does_not_show_the_endpoint_of_a_helm_release() {
+    let scene = Scene::of(|_| {});
+    let commit_release = |mut spec: Value| {
+        spec["chart"] = json!({"spec": {"chart": "pxc-db"}});
+        let release = json!({
+            "apiVersion": "helm.toolkit.fluxcd.io/v2", "kind": "HelmRelease",
+            "metadata": {"name": "wiki", "namespace": "wiki"}, "spec": spec,
+        });
+        scene.world.write("wiki.yaml", &serde_yaml::to_string(&release).unwrap());
+        scene.world.commit("Install a chart");
+    };
+    let on_endpoint = |url: &str| {
+        let storage = json!({"type": "s3", "s3": {"bucket": "wiki", "endpointUrl": url}});
+        json!({"values": {"backup": {"storages": {"s3": storage}}}})
+    };
+
+    for spec in [json!({"valuesFrom": [{"kind": "Secret", "name": "values"}]}), on_endpoint("${S3_URL}")] {
+        commit_release(spec);
+        scene.stays("wiki.yaml");
+    }
+
+    commit_release(on_endpoint("https://other.example"));
+    assert_eq!(scene.revoked().code, 0);
+}
+
+#[test]
+fn a_key_stays_if_a_plain_folder_with_an_unknown_controller_may_use_it() {
+    let scene = Scene::of(|_| {});
+    scene.world.write("us/cluster.yaml", &scene.world.read("pxc/cluster.yaml"));
+    scene.world.commit("Add a site");
+
+    scene.stays("us/cluster.yaml");
+}

@@ -179,6 +179,11 @@ impl Storage {
         self.place().filter(|location| !location.contains("${"))
     }
 
+    /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be any endpoint.
+    pub fn has_unresolved_endpoint(&self) -> bool {
+        self.value[self.kind()]["endpointUrl"].to_string().contains(['$', '{'])
+    }
+
     /// Returns the Secret with the keys.
     pub fn credentials_secret(&self) -> Option<&str> {
         self.text("credentialsSecret")

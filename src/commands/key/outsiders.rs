@@ -7,12 +7,14 @@ use crate::kustomize::files::Files;
 use crate::model::backup::Backup;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
-use crate::survey::{ClusterOrigin, Inventory, Root};
+use crate::survey::{Inventory, Root};
 
 pub(super) struct Outsider {
     pub(super) description: String,
     /// The backup settings, if they can be read.
     pub(super) backup: Option<Backup>,
+    /// Whether an input that leeward cannot read, such as Helm values in a Secret, may change `backup`.
+    pub(super) has_unread_input: bool,
     pub(super) scope: Scope,
 }
 
@@ -40,11 +42,13 @@ pub(super) fn find_outsiders(files: &dyn Files, inventory: &Inventory, builder: 
             description: format!("`{}`", cluster.id),
             scope: scope(&cluster),
             backup: Some(cluster.backup),
+            has_unread_input: false,
         })),
         Err(_) => outsiders.push(Outsider {
             description: format!("the cluster in `{}`", root.path),
             scope: Scope::Namespace(None),
             backup: None,
+            has_unread_input: true,
         }),
     };
 
@@ -58,11 +62,12 @@ pub(super) fn find_outsiders(files: &dyn Files, inventory: &Inventory, builder: 
         }
     }
 
-    for cluster in inventory.unmanaged.iter().filter(|cluster| cluster.origin != ClusterOrigin::Manifest) {
+    for cluster in &inventory.unmanaged {
         let namespace = cluster.name.as_deref().and_then(|name| Some(name.split_once('/')?.0.to_owned()));
         outsiders.push(Outsider {
             description: cluster.to_string(),
             backup: cluster.backup.clone(),
+            has_unread_input: !cluster.unread.is_empty(),
             scope: Scope::Namespace(namespace),
         });
     }

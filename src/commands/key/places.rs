@@ -103,6 +103,10 @@ impl Subject {
             && self.secrets().any(|(cluster, _)| outsider.scope.includes(cluster));
         if !storages.is_empty() && !is_checked {
             self.unread.push(format!("{name} uses the same endpoint, and leeward cannot check it"));
+        } else if !is_checked
+            && (outsider.has_unread_input || backup.storages.values().any(Storage::has_unresolved_endpoint))
+        {
+            self.unread.push(format!("Git does not show which endpoint {name} uses"));
         }
 
         for storage in storages {
