@@ -241,7 +241,8 @@ impl Request<'_> {
     fn print_manifest(&self, name: &str, namespace: Option<&str>, flags: &str) -> Result<String, String> {
         let namespace = namespace.map(|name| format!(" -n {}", quoted(name))).unwrap_or_default();
         Ok(format!(
-            "grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
+            "{} && grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
+            self.check_key_file(),
             self.fields().join("|"),
             quoted(self.keys),
             quote_name(name)?,
@@ -250,7 +251,12 @@ impl Request<'_> {
 
     /// Returns the pipeline that prints one field of the key, without a line break.
     fn print_value(&self, field: &str) -> String {
-        format!("sed -n 's/^{field}=//p' {} | tr -d '\\n'", quoted(self.keys))
+        format!("{} && sed -n 's/^{field}=//p' {} | tr -d '\\n'", self.check_key_file(), quoted(self.keys))
+    }
+
+    /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and store an empty key.
+    fn check_key_file(&self) -> String {
+        format!("grep -q {SECRET_KEY} {}", quoted(self.keys))
     }
 }
 

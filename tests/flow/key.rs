@@ -254,3 +254,17 @@ fn only_clusters_that_collect_binlogs_have_something_to_restart() {
     let alone = made(&world, &["--cluster", "pxc-b/cluster1"]);
     assert!(alone.code == 0 && !alone.stdout.contains("Next: "), "{alone:?}");
 }
+
+#[test]
+fn commands_store_nothing_once_the_key_file_is_gone() {
+    let (world, _) = minio(Vec::new());
+    let report: Value = serde_json::from_str(&made(&world, &["--format", "json"]).stdout).unwrap();
+    let command = report["deliveries"][0]["commands"][0].as_str().unwrap();
+    let script = format!("kubectl() {{ cat >/dev/null; echo called; }}; {command}");
+    let calls_kubectl = || !world.command("sh").args(["-c", &script]).output().unwrap().stdout.is_empty();
+    assert!(calls_kubectl());
+
+    std::fs::remove_file(file(&world)).unwrap();
+
+    assert!(!calls_kubectl());
+}
