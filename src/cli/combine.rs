@@ -131,7 +131,9 @@ impl Cli {
     fn combine(&mut self, matches: &ArgMatches) -> Result<(), Fault> {
         match &mut self.verb {
             Verb::Plan(args) => {
-                args.recovery.incident.look = Some(args.live.clone()).filter(ClusterArgs::is_named);
+                // Pipelines set `LEEWARD_CONTEXT` for other commands, and rely on `plan` working without a cluster.
+                let uses_cluster = args.direct || typed(matches, &["context", "kubeconfig"]).is_some();
+                args.recovery.incident.look = Some(args.live.clone()).filter(|live| uses_cluster && live.is_named());
                 Ok(())
             }
             Verb::Propose(args) => {

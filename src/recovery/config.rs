@@ -12,6 +12,7 @@ use crate::kustomize::files::Files as _;
 use crate::model::config::{self, Config};
 use crate::model::finding::Finding;
 use crate::model::shell::quoted;
+use crate::redact;
 
 /// Returns `leeward.yaml` as it was given, else that of the base, else an empty one.
 pub(super) fn config(
@@ -36,6 +37,17 @@ pub(super) fn config(
 pub fn config_in(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
     let Some((name, text)) = config_text(tree)? else { return Ok(None) };
     Ok(Some(Config::parse(&text).with_context(|| format!("failed to read config `{name}`"))?))
+}
+
+/// Returns `leeward.yaml` for a command that only shows live state. An invalid file is ignored, with a warning.
+pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
+    match config_in(tree) {
+        Ok(config) => (config.unwrap_or_default(), None),
+        Err(error) => {
+            let fact = redact::text(&format!("configured contexts are ignored: {error:#}"));
+            (Config::default(), Some(Finding::warn("context-ignored", fact)))
+        }
+    }
 }
 
 /// Returns the name and the text of `leeward.yaml` in a tree.

@@ -75,7 +75,7 @@ pub use base::{clusters, placed};
 pub use bounds::{Bounds, bounds};
 pub use branches::{Branches, read as branches_of};
 pub use clusters::one_cluster;
-pub use config::{config_in, config_text, uncommitted_config};
+pub use config::{config_in, config_or_warning, config_text, uncommitted_config};
 pub use diagnosis::Diagnosis;
 pub use direct::DirectOptions;
 pub use fleet::load_fleet;

@@ -272,3 +272,22 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
     sites.run(3, "backups --cluster -/db");
     assert!(sites.eu.was_asked("/v1/perconaxtradbclusters"));
 }
+
+#[test]
+fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
+    let sites = TwoSites::after_failover("");
+    let plan = ["plan", "--stage", "resume", "--cluster", "eu:shop/db", "--confirmed-backup", "new"];
+
+    let run = sites.world.leeward_with(&plan, &[("LEEWARD_CONTEXT", "missing")]);
+
+    assert_eq!(run.code, 0, "{run:?}");
+}
+
+#[test]
+fn status_works_with_an_invalid_config() {
+    let sites = TwoSites::after_failover("");
+    sites.world.replace("leeward.yaml", "targets:", "tragets:");
+    sites.world.commit("Mistype a field");
+
+    assert!(sites.run(0, "status --context eu").stdout.contains("context-ignored"));
+}

@@ -16,16 +16,14 @@ mod source;
 mod touched;
 
 use super::builder::builder;
-use super::causes;
 use crate::cli::{BuilderArgs, ChangeArgs, LiveArgs};
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, Repository, Trunk};
 use crate::model::config::Config;
-use crate::model::finding::Finding;
 use crate::model::shell::typed_again;
 use crate::preview::Merged;
-use crate::recovery::{config_in, load_fleet};
+use crate::recovery::{config_or_warning, load_fleet};
 use crate::report::{BaseLine, PreviewReport, Summary};
 use by_site::{SitePreviewer, SitePreviews};
 use observe::LiveSide;
@@ -61,12 +59,7 @@ pub(super) fn look(
     // `leeward.yaml` must not block the pull request that repairs it.
     let base_tree = repository.tree(&revisions.moved.as_ref().unwrap_or(&revisions.base).commit)?;
     let reads_server = live.live.is_empty();
-    let (config, config_error) = match reads_server.then(|| config_in(&base_tree)).transpose() {
-        Ok(config) => (config.flatten().unwrap_or_default(), None),
-        Err(error) => {
-            (Config::default(), Some(format!("configured contexts are ignored: {}", causes(&error).join(": "))))
-        }
-    };
+    let (config, config_warning) = if reads_server { config_or_warning(&base_tree) } else { (Config::default(), None) };
     let uses_configured_contexts = config.has_contexts() && live.cluster.context.is_none();
 
     // The live side is opened, and asked for what is known to be needed, while the roots are built. Of the roots that change,
@@ -80,7 +73,7 @@ pub(super) fn look(
     let Trunk { branch, is_default, addresses } = repository.trunk(&revisions.base)?;
     let merged = Merged { branch, is_default, addresses };
     findings.extend(select::named(&mut changed, &change.cluster)?);
-    findings.extend(config_error.map(|fact| Finding::warn("site-ambiguous", fact)));
+    findings.extend(config_warning);
 
     let needs_fleet = config.has_contexts() || (reads_server && changed.iter().any(|one| one.root.owner.is_none()));
     let fleet = if needs_fleet { load_fleet(&base_tree, &builder, config)? } else { Fleet::default() };

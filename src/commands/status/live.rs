@@ -18,9 +18,10 @@ use crate::fleet::Fleet;
 use crate::git::Tree;
 use crate::model::backup::Backup;
 use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::recovery::{Bounds, config_in, load_fleet};
+use crate::recovery::{Bounds, config_or_warning, load_fleet};
 use crate::report::{LiveBackup, LiveLine};
 use crate::sites::{Observation, Observations, Unobserved, observe};
 use crate::verify::{Proof, missing};
@@ -32,6 +33,7 @@ const SHOWN: usize = 3;
 pub(super) struct Looked {
     /// The API servers that were asked.
     pub(super) described: Option<String>,
+    pub(super) config_warning: Option<Finding>,
     fleet: Fleet,
     clusters: BTreeMap<ClusterId, Observation>,
 }
@@ -45,13 +47,14 @@ pub(super) fn look(tree: &Tree<'_>, rows: &[Row], sites: &Sites, args: &StatusAr
         return Ok(Looked::default());
     }
 
-    let fleet = load_fleet(tree, &builder(&args.builder), config_in(tree)?.unwrap_or_default())?;
+    let (config, config_warning) = config_or_warning(tree);
+    let fleet = load_fleet(tree, &builder(&args.builder), config)?;
     let incidents = rows.iter().filter_map(|row| row.incident.as_ref());
     let ids: BTreeSet<ClusterId> = incidents.map(|incident| cluster_id(incident, sites)).collect();
     let flags = access(&args.cluster, Duration::from_secs(args.builder.timeout));
     let Observations { servers, clusters } = observe(&fleet, &ids, &flags)?;
 
-    Ok(Looked { described: Some(servers.join(", ")), fleet, clusters })
+    Ok(Looked { described: Some(servers.join(", ")), config_warning, fleet, clusters })
 }
 
 /// Returns the identity of an incident's cluster as the base builds it, or else as the incident recorded it.

@@ -78,6 +78,7 @@ fn read(args: &StatusArgs, now: Timestamp) -> anyhow::Result<(StatusReport, Opti
     let pulls = Pulls::asked(&repository, &base, &rows, args);
     pulls.abandon(&mut rows);
     let looked = live::look(&repository.tree(&base.commit)?, &rows, &sites, args)?;
+    findings.extend(looked.config_warning.clone());
     for missed in unbuilt.into_iter().take(1).chain(pulls.failure.clone()).chain(looked.failure()) {
         let is_worse = failure.as_ref().is_none_or(|known: &Failure| known.kind.exit_code() < missed.kind.exit_code());
         failure = if is_worse { Some(missed) } else { failure };
