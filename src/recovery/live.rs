@@ -52,7 +52,7 @@ impl<'a> LiveBackups<'a> {
         match self.observation(id)?.map(|observation| &observation.backups) {
             None => Ok(Lookup::NotRequested),
             Some(Ok(backups)) => Ok(Lookup::Found(backups)),
-            Some(Err(reason)) => unknown(id, reason),
+            Some(Err(reason)) => unknown(self.state, id, reason),
         }
     }
 
@@ -87,7 +87,7 @@ impl<'a> LiveBackups<'a> {
         }
 
         match self.observation(id)?.map(|observation| &observation.state) {
-            Some(Err(reason)) => unknown(id, reason),
+            Some(Err(reason)) => unknown(self.state, id, reason),
             Some(Ok(live)) if writes_elsewhere(&live.backup()?, &cluster.backup) => {
                 let fact = format!("the live `{}` does not back up where Git says", id.short());
                 Ok(Lookup::Unknown(
@@ -127,11 +127,14 @@ fn writes_elsewhere(live: &Backup, git: &Backup) -> bool {
     makes_backups && !locations_in_use(git).is_subset(&locations_in_use(live))
 }
 
-fn unknown<'a>(id: &ClusterId, reason: &Unobserved) -> anyhow::Result<Lookup<'a>> {
+fn unknown<'a>(state: &BaseState, id: &ClusterId, reason: &Unobserved) -> anyhow::Result<Lookup<'a>> {
     if reason.is_fatal {
         let mut failure = reason.failure.clone();
-        failure.hint.get_or_insert_with(|| "--verdict FILE".to_owned());
-        return Err(failure).with_context(|| format!("failed to look for a backup of `{}`", id.short()));
+        // A verdict proves one backup, but does not list the others.
+        if state.request.incident.stage != Stage::Cleanup {
+            failure.hint.get_or_insert_with(|| "--verdict FILE".to_owned());
+        }
+        return Err(failure).with_context(|| format!("failed to look for a backup of `{}`", state.shown(id)));
     }
 
     Ok(Lookup::Unknown(reason.failure.clone()))

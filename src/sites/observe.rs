@@ -67,13 +67,15 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyh
 
     let mut observations = Observations::default();
     for (context, ids) in by_context {
-        let is_selected = flags.is_named() && (flags.context.is_none() || flags.context == context);
+        let is_selected = flags.is_named() && flags.context == context;
+        // `--kubeconfig` alone has to cover every configured context, but their API servers may be down.
+        let must_be_valid = is_selected || (flags.is_named() && flags.context.is_none());
         match KubeClient::connect(&Access { context, ..flags.clone() }) {
             Ok(client) => {
                 observations.servers.extend((!ids.is_empty() || is_selected).then(|| client.describe()));
                 observations.clusters.extend(Site { fleet, client, is_selected }.read(&ids));
             }
-            Err(error) if is_selected => return Err(error),
+            Err(error) if must_be_valid => return Err(error),
             Err(error) => {
                 let failure = refused(format!("{error:#}")).hint("--kubeconfig FILE");
                 let unknown = ids.into_iter().map(|id| (id.clone(), Observation::unknown(failure.clone())));

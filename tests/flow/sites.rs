@@ -291,3 +291,14 @@ fn status_works_with_an_invalid_config() {
 
     assert!(sites.run(0, "status --context eu").stdout.contains("context-ignored"));
 }
+
+#[test]
+fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
+    let sites = TwoSites::after_resume(CONTEXTS);
+    sites.us.down(true);
+
+    assert!(sites.run(4, "plan --stage cleanup --context us").stderr.contains("`us:shop/db`"));
+    sites.merge("cleanup", "--kubeconfig ../kubeconfig");
+
+    assert_eq!(sites.sites_with_old_storage(), ["us"]);
+}
