@@ -150,6 +150,7 @@ impl<'a> BaseState<'a> {
             created: Changes::new(),
         };
         state.build_roots(roots)?;
+        state.findings.extend(state.find_unused_contexts());
         Ok(state)
     }
 

@@ -8,6 +8,7 @@ use crate::fleet::Fleet;
 use crate::git::Tree;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::config::Config;
+use crate::model::finding::Finding;
 use crate::survey::SurveyedTree;
 
 /// Builds every root that has a cluster. A root that does not build makes the fleet incomplete.
@@ -42,6 +43,24 @@ pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow:
 }
 
 impl BaseState<'_> {
+    /// Warns about each configured context whose key matches no cluster, unless a cluster may be unread.
+    pub(super) fn find_unused_contexts(&self) -> Vec<Finding> {
+        if !self.is_whole || !self.broken.is_empty() || !self.inventory.unowned.is_empty() {
+            return Vec::new();
+        }
+
+        let is_used = |key: &str| {
+            self.clusters.iter().any(|cluster| cluster.id.is_named(key))
+                || self.inventory.unmanaged.iter().any(|cluster| cluster.is_named(key))
+        };
+        let unused = self.config.clusters.iter().filter(|(key, entry)| entry.context.is_some() && !is_used(key));
+        let facts = unused.map(|(key, _)| {
+            format!("`{}` in leeward.yaml matches no cluster, so its `context` has no effect", key.escape_debug())
+        });
+
+        facts.map(|fact| Finding::warn("context-ignored", fact)).collect()
+    }
+
     /// Returns the fleet of the base, including the roots that `--cluster` leaves out.
     pub(super) fn fleet(&self) -> anyhow::Result<Fleet> {
         let mut fleet = if self.is_whole && self.inventory.unowned.is_empty() {

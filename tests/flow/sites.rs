@@ -302,3 +302,12 @@ fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
 
     assert_eq!(sites.sites_with_old_storage(), ["us"]);
 }
+
+#[test]
+fn plan_warns_about_a_context_for_a_mistyped_cluster() {
+    for (contexts, warnings) in [(CONTEXTS.to_owned(), 0), (CONTEXTS.replace("'us:", "'usa:"), 1)] {
+        let run = TwoSites::new(&contexts).run(0, "plan --storage old");
+
+        assert_eq!(run.stdout.matches("context-ignored").count(), warnings, "{run:?}");
+    }
+}
