@@ -2,18 +2,18 @@
 
 use serde_json::Value;
 
-/// The branch that a Flux `GitRepository` follows where it names nothing.
+/// The branch that a Flux `GitRepository` follows if it has no `spec.ref`.
 const FLUX_DEFAULT: &str = "master";
 
-/// What of a repository is followed.
+/// The branch, tag or commit that a controller deploys.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Revision {
     /// The branch that is the remote's default.
     Default,
     Branch(String),
-    /// A branch, a tag or a commit: only a branch of the same name is followed.
+    /// An Argo CD revision that may be a branch, a tag or an abbreviated commit.
     Named(String),
-    /// A tag, a range of versions, a commit: no branch.
+    /// A description of a tag, version range or commit, which a merge does not move.
     Fixed(String),
 }
 
@@ -28,43 +28,43 @@ impl Revision {
         }
     }
 
-    /// Returns what is followed, for people.
+    /// Describes the revision for a message.
     pub fn words(&self) -> String {
         match self {
-            Self::Fixed(what) => what.clone(),
+            Self::Fixed(description) => description.clone(),
             Self::Default => "the default branch of its repository".to_owned(),
             Self::Branch(name) => format!("the branch `{name}`"),
             Self::Named(name) => format!("`{name}`"),
         }
     }
 
-    /// Returns what a reference names by its full name.
-    fn of_reference(name: &str) -> Self {
+    /// Parses a full reference name, such as `refs/heads/main`.
+    fn from_reference(name: &str) -> Self {
         match name.strip_prefix("refs/heads/") {
             Some(branch) => Self::Branch(branch.to_owned()),
             None => Self::Fixed(format!("the reference `{name}`")),
         }
     }
 
-    /// Returns what `targetRevision` of Argo CD names.
-    pub fn of_target(target: Option<&str>) -> Self {
+    /// Parses `targetRevision` of an Argo CD source.
+    pub fn from_argo_target(target: Option<&str>) -> Self {
         let is_commit = |text: &str| text.len() == 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
         match target {
             None | Some("" | "HEAD") => Self::Default,
-            Some(name) if name.starts_with("refs/") => Self::of_reference(name),
+            Some(name) if name.starts_with("refs/") => Self::from_reference(name),
             Some(commit) if is_commit(commit) => Self::Fixed(format!("the commit `{commit}`")),
             Some(name) => Self::Named(name.to_owned()),
         }
     }
 
-    /// Returns what `spec.ref` of a `GitRepository` names; the first of its fields that is set counts.
-    pub fn of_flux(reference: &Value) -> Self {
+    /// Parses `spec.ref` of a `GitRepository`, in Flux's order of precedence.
+    pub fn from_flux_ref(reference: &Value) -> Self {
         let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
         if let Some(commit) = text("commit") {
             return Self::Fixed(format!("the commit `{commit}`"));
         }
         if let Some(name) = text("name") {
-            return Self::of_reference(name);
+            return Self::from_reference(name);
         }
         if let Some(range) = text("semver") {
             return Self::Fixed(format!("the tags of `{range}`"));

@@ -84,7 +84,7 @@ fn of_flux(source: &ObjectId, live: &Live) -> Result<(Origin, Option<Finding>), 
         Some(Reading::Found(found)) => {
             let origin = Origin {
                 address: found.pointer("/spec/url").and_then(Value::as_str).map(str::to_owned),
-                revision: Revision::of_flux(found.pointer("/spec/ref").unwrap_or(&Value::Null)),
+                revision: Revision::from_flux_ref(found.pointer("/spec/ref").unwrap_or(&Value::Null)),
             };
             let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
             Ok((origin, is_suspended.then(|| suspended(source))))

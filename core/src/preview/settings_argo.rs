@@ -147,7 +147,7 @@ fn origin(source: &Value) -> Option<(String, Origin)> {
     let text = |name: &str| source.get(name).and_then(Value::as_str);
     let path = RepoPath::parse(text("path")?.trim_start_matches('/')).ok()?;
     let address = text("repoURL").map(str::to_owned);
-    Some((path.as_str().to_owned(), Origin { address, revision: Revision::of_target(text("targetRevision")) }))
+    Some((path.as_str().to_owned(), Origin { address, revision: Revision::from_argo_target(text("targetRevision")) }))
 }
 
 /// Returns the settings that change objects and are not modelled.

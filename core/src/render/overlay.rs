@@ -44,7 +44,7 @@ pub struct Site<'a> {
     pub folder: &'a RepoPath,
     /// The cluster's name for people.
     pub shown: &'a str,
-    /// What selects the cluster.
+    /// The patch target that selects the cluster.
     pub target: PatchTarget,
 }
 

@@ -65,7 +65,7 @@ pub struct HeldLine {
     pub destination: String,
     /// What all its objects take; null where nobody listed them.
     pub bytes: Option<u64>,
-    /// What keeps it: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
+    /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
     pub kept: &'static str,
     /// After how many more good backups of its schedule retention deletes it.
     pub runs_left: Option<u64>,

@@ -41,7 +41,7 @@ pub(super) fn claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             narrowed_by: narrowed_by.map(|name| format!("{field}.directory.{name}")),
             components: component_entries(kustomize, &format!("{field}.kustomize")),
             site: Site::default(),
-            revision: Some(Revision::of_target(source["targetRevision"].as_str())),
+            revision: Some(Revision::from_argo_target(source["targetRevision"].as_str())),
             is_generated: false,
             owner: Owner {
                 controller: Controller::ArgoCd,

@@ -224,5 +224,5 @@ fn flux_revision(claim: &DeployClaim, sources: &[FileObject]) -> Option<Revision
         .iter()
         .filter(|(_, source)| claim.source.refers_to(source) && source.text("/spec/url").is_some())
         .max_by_key(|(file, _)| common_depth(file, &claim.site.entry_point))
-        .map(|(_, source)| Revision::of_flux(&source.value["spec"]["ref"]))
+        .map(|(_, source)| Revision::from_flux_ref(&source.value["spec"]["ref"]))
 }

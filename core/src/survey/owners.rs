@@ -31,7 +31,7 @@ pub(super) enum ManifestScope {
     Recursive,
 }
 
-/// What an object of a controller asks for.
+/// A deployment that a Flux Kustomization or an Argo CD Application declares.
 #[derive(Clone)]
 pub(super) struct DeployClaim {
     pub(super) source: DeploySource,

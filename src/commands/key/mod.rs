@@ -37,7 +37,7 @@ use places::Subject;
 use secrets::CurrentKeys;
 use trial::{MISSING_BUCKET, Trial, list_places};
 
-/// What a server answers to a key that it does not know.
+/// The S3 error code for an unknown access key.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
 
 /// What a run works with.
