@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use leeward::cli::{Cli, Color, Format, Verb};
 use leeward::console::{self, Console, painted};
 use leeward::failure::{Kind, hint_of, kind_of};
-use leeward::recovery::Undecided;
+use leeward::workflow::recovery::Undecided;
 use leeward::{commands, redact, report, verbose};
 
 #[expect(clippy::disallowed_methods, reason = "the one reading of the clock")]

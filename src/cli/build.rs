@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
-use crate::build::Choice;
+use crate::builder::Choice;
 
 /// Arguments of `build`.
 #[derive(Debug, Args)]

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::ClusterArgs;
 use super::build::LoadRestrictor;
 use super::publish::{CommentArgs, PipelineArgs};
-use crate::build::Choice;
+use crate::builder::Choice;
 use crate::model::incident::Stage;
 
 /// Arguments of `verify`.

@@ -7,7 +7,7 @@ use anyhow::Context as _;
 
 use super::Answer;
 use super::builder::{builder, restrictor};
-use crate::build::{Extent, Folder};
+use crate::builder::{Extent, Folder};
 use crate::cli::BuildArgs;
 use crate::failure::{Failure, hint_of, kind_of, refused};
 use crate::git::Repository;

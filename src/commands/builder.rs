@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use crate::build::{Builder, Built, Extent};
+use crate::builder::{Builder, Built, Extent};
 use crate::cli::{BuilderArgs, LoadRestrictor};
+use crate::discovery::Root;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
-use crate::recovery::{build_manifests, clusters};
-use crate::survey::Root;
+use crate::workflow::recovery::{build_manifests, clusters};
 
 /// Returns the builder that flags ask for.
 #[expect(clippy::disallowed_methods, reason = "PATH is where programs are; it is no setting of leeward")]

@@ -11,13 +11,13 @@ use clap_complete::env::{CompleteEnv, Shells};
 use clap_complete::{ArgValueCandidates, CompletionCandidate, Shell};
 
 use super::builder::{builder, clusters_of};
-use crate::build::Choice;
+use crate::builder::Choice;
 use crate::cli::{BuilderArgs, Cli};
+use crate::discovery;
 use crate::git::{Repository, Tree};
 use crate::model::cluster::Cluster;
 use crate::model::shell::quoted;
-use crate::recovery::config_in;
-use crate::survey;
+use crate::workflow::recovery::config_in;
 
 /// The variable by which the script asks.
 const VARIABLE: &str = "LEEWARD_COMPLETE";
@@ -70,7 +70,7 @@ fn candidates(names: fn(&Repository) -> anyhow::Result<BTreeSet<String>>) -> Vec
 /// Returns the clusters of the folders that can be built.
 fn built(tree: &Tree<'_>) -> anyhow::Result<Vec<Cluster>> {
     let builder = builder(&BuilderArgs { builder: Choice::Builtin, timeout: PATIENCE.as_secs() });
-    let roots = survey::survey(tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
+    let roots = discovery::survey(tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
     Ok(roots.iter().filter_map(|root| clusters_of(tree, root, &builder).ok()).flatten().collect())
 }
 
@@ -96,6 +96,6 @@ fn incidents(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
     let branches = repository.leeward_branches()?;
     let proposed = branches.iter().filter_map(|(name, _)| name.split('/').nth(1).map(str::to_owned));
     let tree = repository.tree(&repository.base(None)?.commit)?;
-    let merged = survey::incidents(&tree, &tree.walk()?)?;
+    let merged = discovery::incidents(&tree, &tree.walk()?)?;
     Ok(merged.iter().filter_map(|file| Some(file.read().ok()?.id)).chain(proposed).collect())
 }

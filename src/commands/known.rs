@@ -7,8 +7,9 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::builder::{builder, clusters_of};
-use crate::build::Choice;
+use crate::builder::Choice;
 use crate::cli::BuilderArgs;
+use crate::discovery;
 use crate::failure::{Failure, usage};
 use crate::git::Repository;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -17,8 +18,7 @@ use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
 use crate::model::target_entry::TargetEntry;
-use crate::recovery::{config_in, one_cluster};
-use crate::survey;
+use crate::workflow::recovery::{config_in, one_cluster};
 
 /// The repository, read when it is first asked for.
 pub(super) struct Git<'a> {
@@ -74,7 +74,7 @@ impl Known {
         let base = repository.base(base)?;
         let tree = repository.tree(&base.commit)?;
         let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: 60 });
-        let survey = survey::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+        let survey = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
         let (mut clusters, mut unread) = (Vec::new(), Vec::new());
         for root in &survey.roots {
             let read = clusters_of(&tree, root, &builder);

@@ -5,17 +5,17 @@ use std::path::Path;
 
 use super::builder::builder;
 use super::subject;
-use crate::build::Choice;
+use crate::builder::Choice;
 use crate::cli::BuilderArgs;
-use crate::cluster::{Access, Cluster as KubeClient};
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::git::Repository;
+use crate::kubernetes::{Access, Cluster as KubeClient};
 use crate::model::cluster::ClusterId;
 use crate::model::name::nearest_cluster;
 use crate::model::shell::quoted;
-use crate::recovery::{config_in, load_fleet};
-use crate::sites;
+use crate::workflow::recovery::{config_in, load_fleet};
+use crate::workflow::sites;
 
 /// The flags that select a cluster.
 pub(super) struct Selector<'a> {

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::files::of_secret as secret_bytes;
-use crate::cluster::{Cluster, How, Wanted};
+use crate::kubernetes::{Cluster, How, Wanted};
 use crate::model::backup::Storage;
 use crate::model::live::{Reading, Reason, Trouble};
 use crate::model::object::ObjectId;

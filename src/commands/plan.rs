@@ -14,7 +14,7 @@ use crate::cli::{Format, PlanArgs, RecoveryArgs};
 use crate::git::Repository;
 use crate::model::finding::Finding;
 use crate::model::shell::quoted;
-use crate::recovery::{DirectOptions, Proven, RecoveryRequest, recover, summary, uncommitted_config};
+use crate::workflow::recovery::{DirectOptions, Proven, RecoveryRequest, recover, summary, uncommitted_config};
 
 /// Runs the verb.
 pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {

@@ -15,8 +15,8 @@ use super::reach::outside;
 use super::recovery::{after, answer, request};
 use crate::cli::{Format, ProposeArgs};
 use crate::git::Repository;
-use crate::recovery::{recover, summary};
 use crate::report::{PlanReport, Report as _};
+use crate::workflow::recovery::{recover, summary};
 use commit::{PublishMode, branch_of, propose};
 use pull::Request;
 

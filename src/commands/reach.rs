@@ -5,12 +5,12 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::cli::ClusterArgs;
-use crate::cluster::Access;
 use crate::failure::{Failure, usage};
 use crate::forge::{Did, Environment, Forge, Kind, Project, PullRequest, State, Token};
 use crate::git::{Remote, Repository};
-use crate::recovery::config_in;
+use crate::kubernetes::Access;
 use crate::report::PullLine;
+use crate::workflow::recovery::config_in;
 
 /// Returns the project that a remote is on its forge.
 pub(super) fn project(remote: &Remote<'_>, asked: Option<Kind>) -> Result<Project, Failure> {

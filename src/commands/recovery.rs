@@ -18,10 +18,10 @@ use crate::model::target::{SecretKey, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType, WrittenAs};
 use crate::model::version::Version;
 use crate::model::yaml;
-use crate::recovery::{Diagnosis, Recovery, RecoveryRequest, refusal};
 use crate::redact;
 use crate::render::overlay::ActivationMethod::{Append, Component};
 use crate::report::{PlanReport, RefusalLine, verdict_read};
+use crate::workflow::recovery::{Diagnosis, Recovery, RecoveryRequest, refusal};
 
 /// The largest diagnosis or verdict that is read.
 const SIZE_MAX: u64 = 4 << 20;

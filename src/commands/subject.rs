@@ -4,8 +4,8 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::cluster::{Cluster, How, Listing, Wanted};
 use crate::failure::{Failure, outside, refused};
+use crate::kubernetes::{Cluster, How, Listing, Wanted};
 use crate::model::live::{Reading, Trouble};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};

@@ -15,8 +15,8 @@ use crate::git::{Base, Remote, Repository, Withdrawn};
 use crate::model::git_address::GitAddress;
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
-use crate::recovery::branches_of;
 use crate::report::{RemoteLine, Removal, WithdrawalReport};
+use crate::workflow::recovery::branches_of;
 use stages::{Stages, proposed};
 
 /// A proposal, and where it is.

@@ -3,7 +3,7 @@
 
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
-use crate::model::place::{Endpoint, EndpointFault, shown_url};
+use crate::model::location::{Endpoint, EndpointFault, shown_url};
 use crate::model::target;
 
 /// The region that the scripts of a backup sign for where a storage names none (docs/operator.md 1).

@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::Record;
 use super::send::left;
-use crate::model::place::Endpoint;
+use crate::model::location::Endpoint;
 
 /// How many addresses are tried, at once.
 const ADDRESSES: usize = 8;

@@ -8,7 +8,7 @@ use crate::bed::Bed;
 use crate::copied::{copy, storage};
 use crate::minio::{Minio, Setup};
 use crate::operator;
-use crate::two_sites::{SITES, succeeded_backup};
+use crate::support::two_sites::{SITES, succeeded_backup};
 
 const NAMESPACE: &str = "copied-sites";
 const ACCESS_KEY: &str = "prefix-only";

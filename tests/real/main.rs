@@ -3,8 +3,6 @@
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail as tests do")]
 
-#[path = "../action.rs"]
-mod action;
 mod applied;
 mod argo;
 mod argo_parts;
@@ -16,8 +14,6 @@ mod diagnosed;
 mod direct;
 mod faults;
 mod fidelity;
-#[path = "../fields.rs"]
-mod fields;
 mod flux;
 mod gitea;
 mod gitops;
@@ -29,8 +25,6 @@ mod moved;
 mod operated;
 mod operator;
 mod percona;
-#[path = "../places.rs"]
-mod places;
 mod preview;
 mod process;
 mod program;
@@ -38,19 +32,15 @@ mod published;
 mod pull_request;
 mod room;
 mod run;
-#[path = "../script.rs"]
-mod script;
 mod sites;
-#[path = "../skip.rs"]
-mod skip;
 mod smoke;
 mod software;
 mod storage;
 mod stores;
 mod story;
+#[path = "../support/mod.rs"]
+mod support;
 mod synced;
-#[path = "../two_sites.rs"]
-mod two_sites;
 
 use run::Test;
 

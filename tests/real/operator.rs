@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 
 use crate::kubernetes::Kubernetes;
-use crate::skip::skip;
+use crate::support::skip::skip;
 
 /// Defines the operator's custom resources; where the operator's files are not here, names what the test skips.
 pub(crate) fn defined(cluster: &Kubernetes, test: &str) -> bool {

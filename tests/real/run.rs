@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use crate::bed::Bed;
 use crate::percona;
 use crate::program;
-use crate::skip::skip;
+use crate::support::skip::skip;
 
 /// Programs that listen beyond 127.0.0.1, whatever they are told.
 const OPEN: [&str; 2] = ["argocd", "pxc-operator"];

@@ -13,7 +13,7 @@ use crate::gitea::Repository;
 use crate::kubernetes::Kubernetes;
 use crate::operator;
 use crate::room::Room;
-use crate::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
+use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
 
 struct Site {
     // Dropped first, because it is a client of the API server.

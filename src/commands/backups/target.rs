@@ -11,7 +11,7 @@ use crate::model::name::nearest;
 use crate::model::shell::quoted;
 use crate::model::target::Target;
 use crate::model::target_entry::WrittenAs;
-use crate::recovery::config_in;
+use crate::workflow::recovery::config_in;
 
 /// Returns the storage that `--copy-to` names.
 ///

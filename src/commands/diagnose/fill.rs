@@ -11,7 +11,7 @@ use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::BackupState;
 use crate::model::target_entry::{TargetEntry, TargetType};
-use crate::recovery::storages_in_use;
+use crate::workflow::recovery::storages_in_use;
 
 /// What was found beside what fills the subject.
 #[derive(Debug, Default, PartialEq, Eq)]

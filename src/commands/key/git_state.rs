@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 
 use super::outsiders::{Outsider, find_outsiders};
-use crate::build::Choice;
+use crate::builder::Choice;
 use crate::cli::{BuilderArgs, KeyArgs};
 use crate::commands::builder::{builder, built};
 use crate::commands::known::Known;
+use crate::discovery::{Inventory, Root, SecretSources, SecretTree, SurveyedTree};
 use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::model::cluster::ClusterId;
-use crate::recovery::{config_in, load_fleet};
-use crate::survey::{Inventory, Root, SecretSources, SecretTree, SurveyedTree};
+use crate::workflow::recovery::{config_in, load_fleet};
 
 pub(super) struct GitState {
     pub(super) known: Known,

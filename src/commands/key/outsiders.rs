@@ -1,13 +1,13 @@
 //! Clusters that can depend on a key although leeward cannot select them: those from Helm or templates, those in folders
 //! without a known controller, and further installations of a root.
 
-use crate::build::Builder;
+use crate::builder::Builder;
 use crate::commands::builder::clusters_of;
+use crate::discovery::{Inventory, Root};
 use crate::kustomize::files::Files;
 use crate::model::backup::Backup;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
-use crate::survey::{Inventory, Root};
 
 pub(super) struct Outsider {
     pub(super) description: String,

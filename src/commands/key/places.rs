@@ -12,14 +12,14 @@ use crate::commands::known::Known;
 use crate::failure::{Failure, refused};
 use crate::model::backup::{Backup, Storage};
 use crate::model::cluster::Cluster;
+use crate::model::location::Endpoint;
 use crate::model::name::nearest;
-use crate::model::place::Endpoint;
 use crate::model::shell::quoted;
 use crate::model::target::{DEFAULT_REGION, S3Target, Target};
 use crate::model::target_entry::WrittenAs;
 use crate::plan::endpoint_of;
-use crate::recovery::{one_cluster, storages_in_use};
 use crate::s3::{Place, Style, Trust, Unasked};
+use crate::workflow::recovery::{one_cluster, storages_in_use};
 
 /// What a key is for.
 #[derive(Default)]

@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Run;
 use super::git_state::GitState;
 use super::sharing::SecretRef;
+use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::publish::{Delivery, KeptBy, KubeContext, Request};
 use crate::s3::Keys;
-use crate::survey::SecretLookup;
 
 impl Run<'_> {
     /// Returns the commands or the advice for each Secret.

@@ -10,14 +10,14 @@ use super::Run;
 use super::file::OLD;
 use super::git_state::GitState;
 use super::live::{LiveCluster, LiveState};
-use crate::cluster::Listing;
 use crate::commands::next::Command;
+use crate::discovery::SecretLookup;
 use crate::failure::{Failure, outside, refused};
+use crate::kubernetes::Listing;
 use crate::model::live::Trouble;
 use crate::model::observed::PodState;
 use crate::model::shell::quoted;
 use crate::s3::Keys;
-use crate::survey::SecretLookup;
 
 /// The container that collects binlogs.
 const COLLECTOR: &str = "pitr";

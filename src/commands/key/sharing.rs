@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::git_state::GitState;
+use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::publish::storage_id;
-use crate::survey::SecretLookup;
 
 /// A Secret as one cluster reads it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

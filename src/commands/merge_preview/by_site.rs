@@ -13,7 +13,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::preview::{Merged, RootPreview};
-use crate::sites;
+use crate::workflow::sites;
 
 /// The previews from all sites.
 #[derive(Default)]

@@ -3,8 +3,8 @@
 
 use serde_json::Value;
 
+use crate::discovery::{Owner, Root};
 use crate::preview::Deployed;
-use crate::survey::{Owner, Root};
 
 /// A root that changes.
 pub(super) struct Changed {

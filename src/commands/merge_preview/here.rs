@@ -4,12 +4,12 @@
 use serde_json::Value;
 
 use super::changed::Changed;
+use crate::discovery::{Controller, Owner};
 use crate::failure::{Failure, outside};
 use crate::model::finding::Finding;
 use crate::model::live::{Live, Reading};
 use crate::model::object::Object;
 use crate::preview::is_elsewhere;
-use crate::survey::{Controller, Owner};
 
 /// Takes out the roots that something on another cluster applies, and says which.
 ///
@@ -83,11 +83,11 @@ fn is_of_another(found: &Value, owner: &Owner) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::discovery::Root;
     use crate::kustomize::restrict::Restrictor;
     use crate::model::live::{Absence, Reason, Trouble};
     use crate::model::path::RepoPath;
     use crate::preview::Deployed;
-    use crate::survey::Root;
     use serde_json::json;
 
     /// Returns a root with one `ConfigMap` that an object of a controller applies.

@@ -11,7 +11,7 @@ use super::changed::Changed;
 use super::here::here;
 use super::source::{Documents, Source};
 use crate::cli::{DryRunArg, LiveArgs, SecretsArg};
-use crate::cluster::{DryRunRequest, How};
+use crate::kubernetes::{DryRunRequest, How};
 use crate::model::finding::Finding;
 use crate::model::live::{Live, Reading, Reason, Scope, Trouble};
 use crate::model::object::{Object, ObjectId};

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
+use crate::discovery::{Controller, Owner, Root};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::survey::{Controller, Owner, Root};
 
 /// The roots of a revision.
 type Roots = BTreeMap<RepoPath, Root>;

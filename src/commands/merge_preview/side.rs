@@ -5,16 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 
-use crate::build::{Builder, Built};
+use crate::builder::{Builder, Built};
 use crate::cli::ChangeArgs;
 use crate::commands::builder::{built, restrictor};
+use crate::discovery::kustomization::in_folder;
+use crate::discovery::{self, Root, SurveyedTree};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Files as _;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
-use crate::recovery::build_manifests;
-use crate::survey::kustomization::in_folder;
-use crate::survey::{self, Root, SurveyedTree};
+use crate::workflow::recovery::build_manifests;
 
 /// The files that a root reads, or why that is not known.
 type Inputs = anyhow::Result<BTreeSet<RepoPath>>;
@@ -38,7 +38,7 @@ impl Side {
         let tree = repository.tree(&revision.commit)?;
         let paths = tree.walk()?;
         let (mut roots, mut inputs) = (BTreeMap::new(), BTreeMap::new());
-        for mut root in survey::deployed(&tree, &paths, &tree.remote_addresses()?)? {
+        for mut root in discovery::deployed(&tree, &paths, &tree.remote_addresses()?)? {
             root.restrictor = args.load_restrictor.map_or(root.restrictor, restrictor);
             inputs.insert(root.path.clone(), read_by(&tree, &root));
             roots.insert(root.path.clone(), root);
@@ -154,7 +154,7 @@ impl Side {
 fn read_by(tree: &Tree<'_>, root: &Root) -> Inputs {
     let owners = root.owners().map(|owner| owner.file.clone());
     let read = match &root.kustomization {
-        Some(_) => survey::closure(tree, &root.path)?,
+        Some(_) => discovery::closure(tree, &root.path)?,
         None => root.manifests.iter().cloned().collect(),
     };
     Ok(read.into_iter().chain(owners).collect())

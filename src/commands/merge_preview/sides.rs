@@ -11,7 +11,7 @@ use super::owners;
 use super::revisions::Revisions;
 use super::side::Side;
 use super::touched::{is_touched, parsed, unread};
-use crate::build::Builder;
+use crate::builder::Builder;
 use crate::cli::ChangeArgs;
 use crate::failure::Failure;
 use crate::git::{Base, Repository};

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::given::Given;
 use crate::cli::LiveArgs;
-use crate::cluster::{Cluster, DryRunRequest, How, Wanted};
 use crate::commands::reach::access;
+use crate::kubernetes::{Cluster, DryRunRequest, How, Wanted};
 use crate::kustomize::Gvk;
 use crate::model::live::{Reading, Reason, Scope, Trouble};
 use crate::model::object::ObjectId;

@@ -9,8 +9,8 @@ use crate::commands::reach::{bare, connect, project};
 use crate::failure::{Failure, refused};
 use crate::git::{Commit, Draft, Outcome, Remote, Repository, Signing};
 use crate::model::incident::{Action, Stage};
-use crate::recovery::{Recovery, RecoveryRequest};
 use crate::report::ProposalLine;
+use crate::workflow::recovery::{Recovery, RecoveryRequest};
 
 /// How a proposal reaches its base.
 #[derive(Clone, Copy)]

@@ -13,8 +13,8 @@ use crate::commands::reach::bare;
 use crate::commands::recovery::request;
 use crate::failure::{Failure, refused};
 use crate::git::{Destination, Offer, Push, Remote, Repository, TRIES};
-use crate::recovery::{Recovery, RecoveryRequest, config_text, recover};
 use crate::report::ProposalLine;
+use crate::workflow::recovery::{Recovery, RecoveryRequest, config_text, recover};
 
 /// What publishing came to.
 pub(super) struct Published {

@@ -4,12 +4,12 @@
 use std::collections::BTreeSet;
 
 use crate::cli::StatusArgs;
+use crate::discovery;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
 use crate::model::cluster::Cluster;
 use crate::model::name::{nearest, nearest_cluster};
 use crate::model::shell::quoted;
-use crate::survey;
 
 use super::row::Row;
 use super::rows::Gathered;
@@ -55,7 +55,7 @@ pub(super) fn asked(
 /// Builds every root of the base that can hold a cluster.
 fn every_root(repository: &Repository, base: &Base, args: &StatusArgs) -> anyhow::Result<Sites> {
     let tree = repository.tree(&base.commit)?;
-    let roots = survey::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
+    let roots = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
     let roots = roots.iter().map(|root| root.path.as_str().to_owned()).collect();
     Ok(Sites::build(repository, base, roots, args))
 }

@@ -8,12 +8,12 @@ use jiff::tz::TimeZone;
 
 use crate::cli::StatusArgs;
 use crate::commands::known::Known;
+use crate::discovery;
 use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::EXPIRY_ANNOTATION;
 use crate::model::shell::quoted;
 use crate::report::few;
-use crate::survey;
 
 /// How many days before the end of a key a person is warned.
 const NOTICE_DAYS: i32 = 30;
@@ -31,7 +31,7 @@ pub(super) fn ending(
     let tree = repository.tree(&base.commit)?;
     // In a patch it stands with `~1` in place of the slash.
     let (_, name) = EXPIRY_ANNOTATION.split_once('/').unwrap_or_default();
-    if !survey::mentions(&tree, &tree.walk()?, name)? {
+    if !discovery::mentions(&tree, &tree.walk()?, name)? {
         return Ok(Vec::new());
     }
     let known = Known::read(&args.which.repo, args.which.base.as_deref())?;

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use super::row::Row;
+use crate::discovery::{CreatedKustomization, SurveyedTree};
 use crate::git::{Base, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::survey::{CreatedKustomization, SurveyedTree};
 
 /// Returns a warning for each incomplete kustomization. Its incident may have ended long ago.
 ///

@@ -21,10 +21,10 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::recovery::{Bounds, config_or_warning, load_fleet};
 use crate::report::{LiveBackup, LiveLine};
-use crate::sites::{Observation, Observations, Unobserved, observe};
 use crate::verify::{Proof, missing};
+use crate::workflow::recovery::{Bounds, config_or_warning, load_fleet};
+use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
 
 /// How many Backups are shown.
 const SHOWN: usize = 3;

@@ -8,14 +8,14 @@ use crate::cli::{ClusterArgs, Format, StatusArgs, StatusForgeArgs};
 use crate::commands::builder::{self, builder};
 use crate::commands::next::Command;
 use crate::commands::{Answer, causes};
+use crate::discovery::SurveyedTree;
 use crate::failure::hint_of;
 use crate::git::Repository;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
-use crate::recovery::storages_in_use;
 use crate::redact;
 use crate::report::{self, Overview, Unread};
-use crate::survey::SurveyedTree;
+use crate::workflow::recovery::storages_in_use;
 
 /// Answers as `status` does, or says what to type if no incident is open.
 pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {

@@ -15,8 +15,8 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::path::RepoPath;
 use crate::model::shell::{git_in, quoted};
-use crate::recovery::branches_of;
 use crate::report::Standing;
+use crate::workflow::recovery::branches_of;
 
 /// What Git knows.
 pub(super) struct Gathered {

@@ -7,13 +7,13 @@ use jiff::{SignedDuration, Timestamp};
 
 use super::landed::History;
 use super::row::{Key, Proposed, Row, key};
+use crate::discovery;
 use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
-use crate::recovery::{Branches, describe_misplaced, placed};
 use crate::report::{Standing, lasting};
-use crate::survey;
+use crate::workflow::recovery::{Branches, describe_misplaced, placed};
 
 /// After how long without a move a proposal counts as abandoned.
 const LEFT_ALONE: SignedDuration = SignedDuration::from_hours(7 * 24);
@@ -50,7 +50,7 @@ impl<'a> Search<'a> {
     pub(super) fn standing(&self) -> anyhow::Result<(Vec<Row>, Vec<Finding>)> {
         let tree = self.repository.tree(&self.base.commit)?;
         let (mut rows, mut findings) = (Vec::new(), Vec::new());
-        for file in survey::incidents(&tree, &tree.walk()?)? {
+        for file in discovery::incidents(&tree, &tree.walk()?)? {
             let folder = file.path.parent();
             match file.read() {
                 Ok(incident) if placed(&folder, &incident) => rows.push(self.row(folder, incident)?),
@@ -147,7 +147,7 @@ impl<'a> Search<'a> {
         };
         for (branch, tip) in &self.branches.merged {
             let tree = self.repository.tree(tip)?;
-            for file in survey::incidents(&tree, &tree.walk()?)? {
+            for file in discovery::incidents(&tree, &tree.walk()?)? {
                 let (Some(incident), folder) = (Incident::of_bytes(&file.bytes), file.path.parent()) else { continue };
                 let key = key(&incident);
                 let is_own = branch.split('/').nth(1) == Some(incident.id.as_str()) && placed(&folder, &incident);

@@ -4,11 +4,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::build::Builder;
+use crate::builder::Builder;
 use crate::cli::StatusArgs;
 use crate::commands::builder::{builder, clusters_of, restrictor};
 use crate::commands::causes;
 use crate::commands::reverted::{Reverted, findings};
+use crate::discovery::{self, Root};
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
@@ -18,7 +19,6 @@ use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
 use crate::report::Standing;
-use crate::survey::{self, Root};
 use crate::verify::{missing, undone};
 
 use super::row::Row;
@@ -144,19 +144,19 @@ impl<'a> Surveyed<'a> {
     fn read(repository: &'a Repository, base: &Base) -> anyhow::Result<Self> {
         let tree = repository.tree(&base.commit)?;
         let (paths, remotes) = (tree.walk()?, tree.remote_addresses()?);
-        let roots = survey::survey(&tree, &paths, &remotes)?.roots;
+        let roots = discovery::survey(&tree, &paths, &remotes)?.roots;
         Ok(Self { tree, paths, remotes, roots })
     }
 
     /// Builds one root. It has no clusters if the base no longer has the folder.
     fn clusters(&self, root: &str, args: &StatusArgs, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
         let (tree, path) = (&self.tree, RepoPath::parse(root)?);
-        if survey::resolve(tree, &path)?.is_none() {
+        if discovery::resolve(tree, &path)?.is_none() {
             return Ok(Vec::new());
         }
         let known =
             self.roots.binary_search_by(|root| root.path.cmp(&path)).ok().map(|index| self.roots[index].clone());
-        let mut root = known.map_or_else(|| survey::named_root(tree, &self.paths, &self.remotes, &path), Ok)?;
+        let mut root = known.map_or_else(|| discovery::named_root(tree, &self.paths, &self.remotes, &path), Ok)?;
         root.restrictor = args.which.load_restrictor.map_or(root.restrictor, restrictor);
         clusters_of(tree, &root, builder)
     }

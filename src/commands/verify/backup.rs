@@ -7,7 +7,7 @@ use super::Run;
 use super::live::is_passing;
 use super::memory::{Look, Memory};
 use super::pods;
-use crate::cluster::{Created, Watched};
+use crate::kubernetes::{Created, Watched};
 use crate::model::live::{Reading, Reason, Trouble};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState, ClusterState, JobState, PodState};

@@ -10,7 +10,7 @@ use crate::model::config::Config;
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::{IncidentId, nearest, nearest_cluster};
 use crate::model::shell::quoted;
-use crate::recovery::Branches;
+use crate::workflow::recovery::Branches;
 
 /// Returns the incident that is followed: as named, else the only one that no other moved on from; `has_had` says whether the
 /// base had an incident once.

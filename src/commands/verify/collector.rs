@@ -8,7 +8,7 @@ use super::Run;
 use super::live::Reader;
 use super::memory::{Look, Memory, Seen};
 use super::pods;
-use crate::cluster::Run as LogRun;
+use crate::kubernetes::Run as LogRun;
 use crate::model::backup::Storage;
 use crate::model::incident::{Action, Stage};
 use crate::model::live::{Reading, Reason, Trouble};

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::site::Site;
+use crate::discovery::Owner;
 use crate::model::live::{Live, Reading};
 use crate::model::object::{Object, ObjectId};
 use crate::preview::{self, Merged, ObjectPreview, Options, SecretReading};
-use crate::survey::Owner;
 use crate::verify::{Intended, Missing};
 
 /// Where the part of Git lies that a recovery is about.

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, How, Wanted};
+use crate::discovery::Root;
+use crate::kubernetes::{Cluster, How, Wanted};
 use crate::model::live::{Live, Reading, Trouble};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::preview::{self, Deployed};
-use crate::survey::Root;
 use crate::verify::{Applier, Argo, Flux};
 
 /// The live side, as far as it was read.

@@ -15,8 +15,8 @@ use crate::failure::Failure;
 use crate::model::live::{Live, Reading};
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
-use crate::sites::check_identity;
 use crate::verify::{self, Applier, Carries, Check, Intended, Known, Merged, MergedState, Outcome};
+use crate::workflow::sites::check_identity;
 
 const FLUX: &str = "reconcile.fluxcd.io/requestedAt";
 /// The annotation that has Argo CD look now.

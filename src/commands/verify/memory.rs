@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::live::is_passing;
-use crate::cluster::Watched;
+use crate::kubernetes::Watched;
 use crate::model::live::{Live, Reading, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::observed::BackupObject;

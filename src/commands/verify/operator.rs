@@ -10,7 +10,7 @@ use super::Run;
 use super::live::Reader;
 use super::memory::{Look, Memory};
 use crate::cli::SecretUse;
-use crate::cluster::{How, Listing};
+use crate::kubernetes::{How, Listing};
 use crate::model::incident::Stage;
 use crate::model::live::{Reading, Trouble};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};

@@ -1,8 +1,8 @@
 //! Pods that do not do what they should, and what their logs say: told while the operator still tries, by the same table
 //! that `diagnose` reads. Must never let one line of a pod that succeeds later end the waiting.
 
-use crate::cluster::{Cluster, Listing, LogRequest, Run};
 use crate::diagnose::{Cause, Confidence, Evidence, Remedy, Scanner, diagnose};
+use crate::kubernetes::{Cluster, Listing, LogRequest, Run};
 use crate::model::live::Trouble;
 use crate::model::observed::{ContainerState, PodState};
 use crate::model::shell::operand;

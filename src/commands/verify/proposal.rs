@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::choose::{chosen, in_context, one_cluster, stage, unknown, unproposed};
 use crate::cli::ProposalArgs;
 use crate::commands::next::rendered;
+use crate::discovery::{self, kustomization};
 use crate::failure::{refused, usage};
 use crate::git::{Base, Commit, Landing, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
@@ -13,9 +14,8 @@ use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
-use crate::recovery::{Bounds, bounds, branches_of, config_in, placed};
-use crate::survey::{self, kustomization};
 use crate::verify::{Carries, Merged, MergedState};
+use crate::workflow::recovery::{Bounds, bounds, branches_of, config_in, placed};
 
 /// A proposal and where it stands.
 pub(super) struct Proposal {
@@ -149,7 +149,7 @@ fn first(moves: &[Incident], incident: &Incident) -> String {
 
 /// Returns the incidents that stand where leeward puts them: never one that somebody else wrote elsewhere.
 fn incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
-    let files = survey::incidents(tree, &tree.walk()?)?;
+    let files = discovery::incidents(tree, &tree.walk()?)?;
     let found =
         files.iter().filter_map(|file| Some(FoundIncident { folder: file.path.parent(), incident: file.read().ok()? }));
     Ok(found.filter(|one| placed(&one.folder, &one.incident)).collect())
@@ -158,7 +158,7 @@ fn incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
 /// Refuses the first incident file that cannot be read, of those of one incident where it is named.
 fn refuse_unread(tree: &Tree<'_>, id: Option<&str>) -> anyhow::Result<()> {
     let folder = id.map(|id| format!("recovery/{id}/")).unwrap_or_default();
-    for file in survey::incidents(tree, &tree.walk()?)? {
+    for file in discovery::incidents(tree, &tree.walk()?)? {
         if let Some(why) = file.read().err().filter(|_| file.path.as_str().contains(&folder)) {
             let hint = format!("git log -p -- {}", quoted(file.path.as_str()));
             return Err(refused(format!("`{}` cannot be read: {}", file.path, why.fact)).hint(hint).into());
@@ -210,7 +210,9 @@ fn has_stage(tree: &Tree<'_>, file: &FoundIncident, stage: Stage) -> anyhow::Res
 fn included(tree: &Tree<'_>, file: &FoundIncident) -> anyhow::Result<Option<String>> {
     let root = RepoPath::parse(&file.incident.cluster.root)?;
     let Some(path) = kustomization::in_folder(tree, &root)? else { return Ok(Some(root.to_string())) };
-    let Some(survey::Resolved { real, .. }) = survey::resolve(tree, &path)? else { return Ok(Some(path.to_string())) };
+    let Some(discovery::Resolved { real, .. }) = discovery::resolve(tree, &path)? else {
+        return Ok(Some(path.to_string()));
+    };
     let read = kustomization::Kustomization::parse(&path, &tree.read(real.as_str())?)?;
     let items = file.items();
     let is_item = |text: &str| items.iter().any(|item| text.trim_start_matches("./").trim_end_matches('/') == item);

@@ -2,9 +2,10 @@
 
 use anyhow::Context as _;
 
-use crate::build::Builder;
+use crate::builder::Builder;
 use crate::cli::ProposalArgs;
 use crate::commands::builder::{build_clusters, restrictor};
+use crate::discovery::{self, Root};
 use crate::failure::refused;
 use crate::git::{Commit, Repository};
 use crate::model::cluster::Cluster;
@@ -14,8 +15,7 @@ use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
 use crate::model::version::{Rules, Version};
 use crate::preview::{Deployed, placed};
-use crate::recovery::{config_in, rules};
-use crate::survey::{self, Root};
+use crate::workflow::recovery::{config_in, rules};
 
 /// The cluster as Git means it to be.
 pub(super) struct Site {
@@ -41,7 +41,7 @@ impl Site {
     ) -> anyhow::Result<Self> {
         let tree = repository.tree(commit)?;
         let path = RepoPath::parse(&name.root)?;
-        let mut root = survey::named_root(&tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
+        let mut root = discovery::named_root(&tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
         root.restrictor = args.load_restrictor.map_or(root.restrictor, restrictor);
         let built = build_clusters(&tree, &root, builder)?;
         let by = root.owners().find_map(|owner| owner.substitutes.clone());

@@ -102,7 +102,7 @@ impl Clock {
 }
 
 /// Waits until something that was seen may have changed.
-pub(super) fn wait(cluster: &crate::cluster::Cluster, look: &Look, pause: Duration) {
+pub(super) fn wait(cluster: &crate::kubernetes::Cluster, look: &Look, pause: Duration) {
     let shortest = SHORTEST.min(pause);
     cluster.changed(&[], shortest);
     cluster.changed(&look.watched, pause.saturating_sub(shortest));

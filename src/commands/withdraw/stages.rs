@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use anyhow::Context as _;
 use clap::ValueEnum as _;
 
+use crate::discovery;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Commit, Repository};
 use crate::model::incident::{Incident, Stage};
 use crate::model::name::{IncidentId, nearest};
-use crate::recovery::Branches;
-use crate::survey;
+use crate::workflow::recovery::Branches;
 
 /// What Git has of an incident.
 pub(super) struct Stages {
@@ -85,7 +85,7 @@ pub(super) fn proposed(branches: &Branches, typed: &IncidentId) -> Vec<String> {
 /// Returns what a commit has of an incident, one for each cluster.
 fn incidents(repository: &Repository, commit: &Commit, id: &IncidentId) -> anyhow::Result<Vec<Incident>> {
     let tree = repository.tree(commit)?;
-    let files = survey::incidents(&tree, &tree.walk()?)?;
+    let files = discovery::incidents(&tree, &tree.walk()?)?;
     let own = files.iter().filter(|file| format!("/{}", file.path).contains(&format!("/recovery/{id}/")));
     own.map(|file| file.read().with_context(|| format!("failed to read `{}`", file.path))).collect()
 }

@@ -11,7 +11,7 @@ use crate::http::healthy;
 use crate::kubernetes::Kubernetes;
 use crate::process::{Process, command};
 use crate::room::{Room, free_port, until};
-use crate::script::script;
+use crate::support::script::script;
 
 /// What `kwok` does with what, from its own folder.
 const STAGES: [&str; 5] =

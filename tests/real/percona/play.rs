@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{CLUSTER, Percona, START};
 use crate::room::until;
-use crate::script::script;
+use crate::support::script::script;
 
 /// How a pod ends.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -11,8 +11,8 @@ use serde_json::{Value, json};
 use crate::bed::Bed;
 use crate::kubernetes::Kubernetes;
 use crate::operator;
-use crate::places::differing;
 use crate::room::until;
+use crate::support::schema_diff::differing;
 
 /// How long the API server may take to publish what it serves.
 const SETTLE: Duration = Duration::from_mins(1);
@@ -94,7 +94,7 @@ pub(crate) fn what_the_server_makes_of_objects_is_what_the_tables_make_of_them(b
         let id = id(GROUP, "v1", sample["kind"].as_str().unwrap());
         let schema = Schema::embedded(&id, OPERATOR).unwrap();
         let mut made = sample.clone();
-        schema.undeclared(&sample).iter().for_each(|path| crate::fields::remove(&mut made, path));
+        schema.undeclared(&sample).iter().for_each(|path| crate::support::fields::remove(&mut made, path));
         schema.defaulted(&mut made);
         assert_ne!(made, sample, "a sample that shows nothing");
         let args = ["create", "--dry-run=server", "--validate=ignore", "-o", "json", "-f", "-"];

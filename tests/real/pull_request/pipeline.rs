@@ -1,8 +1,8 @@
 //! The scripts of the actions, as the README uses them, on a runner of this forge: it names its variables as GitHub's do.
 
 use super::{BRANCH, ended, gitops, leeward, pulls};
-use crate::action::{output, step};
 use crate::bed::Bed;
+use crate::support::action::{output, step};
 
 pub(crate) fn the_actions_of_the_readme_propose_and_comment(bed: &Bed) {
     let repository = gitops(bed.gitea(), "pull-action");

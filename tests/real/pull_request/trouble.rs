@@ -22,7 +22,7 @@ pub(crate) fn a_forge_that_is_started_again_in_the_middle_ends_with_one(bed: &Be
         String::from_utf8(real).unwrap().trim(),
         pushed.display()
     );
-    crate::script::script(&shims.join("git"), &text);
+    crate::support::script::script(&shims.join("git"), &text);
     let args = [&FAILOVER[..], &["--format=json"]].concat();
     let mut command = leeward(bed, &folder, Some(&token), &args);
     command.env("PATH", format!("{}:{}", shims.display(), crate::process::search_path()));

@@ -5,7 +5,7 @@ use super::case::BUCKET;
 use super::reach::sound;
 use crate::bed::Bed;
 use crate::minio::{Drives, Setup};
-use crate::skip::skip;
+use crate::support::skip::skip;
 
 pub(crate) fn a_storage_without_room_shows_it_to_who_writes(bed: &Bed) {
     let minio = sound(bed, "storage-quota", Setup::default());

@@ -9,8 +9,8 @@ use asked::Asked;
 use crate::bed::Bed;
 use crate::minio::Setup;
 use crate::program;
-use crate::skip::skip;
 use crate::software::Software::{self, Garage, Minio, Seaweed, Versity};
+use crate::support::skip::skip;
 
 /// The region of a server that is told to have one of its own.
 const REGION: &str = "eu-lab";

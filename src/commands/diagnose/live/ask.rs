@@ -5,10 +5,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::cluster::{Cluster, How, Listing, Wanted};
 use crate::commands::subject;
 use crate::diagnose::{BACKUPS, Observed, Role, Snapshot, Unseen};
 use crate::failure::refused;
+use crate::kubernetes::{Cluster, How, Listing, Wanted};
 use crate::model::backup::Storage;
 use crate::model::live::{Absence, Reading, Reason, Trouble};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use super::super::bundle::Saver;
 use super::super::taker::Taker;
-use crate::cluster::{Cluster, LogRequest, Run};
 use crate::diagnose::{Log, Observed, OperatorLines, Role, Spoken, Unseen};
+use crate::kubernetes::{Cluster, LogRequest, Run};
 use crate::model::live::{Reason, Trouble};
 
 /// How many logs are read at most: the newest ones.

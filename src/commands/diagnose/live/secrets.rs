@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::super::probe::Secrets;
-use crate::cluster::{Cluster, How, Wanted};
 use crate::diagnose::{Observed, Unseen};
+use crate::kubernetes::{Cluster, How, Wanted};
 use crate::model::backup::Storage;
 use crate::model::live::Reading;
 use crate::model::object::ObjectId;

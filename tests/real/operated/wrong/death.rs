@@ -6,7 +6,7 @@ use super::super::bench::{Bench, RUN};
 use super::schedule;
 use crate::bed::Bed;
 use crate::fidelity::is_whole;
-use crate::skip::skip;
+use crate::support::skip::skip;
 
 /// Every minute, and its checksum in base 32 has four digits (docs/operator.md 12.32).
 const SHORT: &str = "*,52 *,13 * * *";

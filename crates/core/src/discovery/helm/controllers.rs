@@ -1,0 +1,132 @@
+//! Finds the releases of Flux and Argo CD in every build that contains them, so that each overlay's values count.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::flux::{HelmReleaseReader, ReleaseBuild};
+use super::release::{Layer, Release};
+use super::{Candidates, argo};
+use crate::discovery::application_set::generate_applications;
+use crate::discovery::owners::DeployClaim;
+use crate::discovery::rendering::{BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects};
+use crate::discovery::{SurveyedTree, closure, kustomization};
+use crate::kustomize::Cache;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::substitution::Substitution;
+
+pub(super) fn find_releases(tree: &SurveyedTree<'_>, candidates: &Candidates) -> anyhow::Result<Vec<Release>> {
+    let written = find_release_objects(tree, candidates);
+    if written.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let scan = &tree.scan;
+    let index = ResourceIndex::new(&tree.graph, written.keys());
+    let cache = Cache::default();
+    let mut reader = HelmReleaseReader::new(scan, candidates);
+    let mut releases = Vec::new();
+    for (input, claim) in find_builds(tree, &index) {
+        let rendered = index.render(scan.files, &input, &cache)?;
+        let sources = SourceFiles::new(&written, &input);
+        let mut build = describe_build(tree, candidates, &input, claim);
+        for object in rendered.objects.iter().filter(|object| object.id.kind == "ConfigMap") {
+            build.config_maps.entry(&object.id.name).or_default().push(object);
+        }
+
+        let first = releases.len();
+        for object in rendered.objects.iter().filter(|object| can_install_chart(object)) {
+            let Some(file) = sources.find(object) else { continue };
+            match object.id.kind.as_str() {
+                "HelmRelease" => releases.push(reader.read(object, file, &build)?),
+                "Application" => releases.extend(argo::read_releases(scan, object, file)?),
+                _ => {
+                    for application in generate_applications(object, scan)? {
+                        releases.extend(argo::read_releases(scan, &application, file)?);
+                    }
+                }
+            }
+        }
+
+        for release in &mut releases[first..] {
+            release.layers.extend((!rendered.is_exact).then(|| Layer::unread(UNAPPLIED_PATCHES)));
+            if let Some(substitution) = claim.and_then(|claim| claim.owner.substitutes.as_ref()) {
+                substitute_variables(release, substitution);
+            }
+        }
+    }
+    Ok(releases)
+}
+
+fn can_install_chart(object: &Object) -> bool {
+    matches!(
+        (object.id.group.as_str(), object.id.kind.as_str()),
+        ("helm.toolkit.fluxcd.io", "HelmRelease") | ("argoproj.io", "Application" | "ApplicationSet")
+    )
+}
+
+fn find_release_objects(tree: &SurveyedTree<'_>, candidates: &Candidates) -> BTreeMap<RepoPath, Vec<Object>> {
+    let flux = candidates.iter().filter(|(_, text)| text.contains("HelmRelease"));
+    let argo = tree.scan.owners.iter().filter(|file| file.text.contains("argoproj.io/"));
+
+    let mut written = BTreeMap::new();
+    for (file, text) in flux.chain(argo.map(|file| (&file.path, &file.text))) {
+        let objects: Vec<Object> = parse_objects(text).into_iter().filter(can_install_chart).collect();
+        if !objects.is_empty() {
+            written.insert(file.clone(), objects);
+        }
+    }
+    written
+}
+
+/// Returns the builds that contain indexed files, each with the claim that deploys it, if there is one.
+fn find_builds<'a>(
+    tree: &'a SurveyedTree<'_>,
+    index: &ResourceIndex<'_>,
+) -> Vec<(BuildInput, Option<&'a DeployClaim>)> {
+    let mut builds = Vec::new();
+    let mut deployed = BTreeSet::new();
+    for deployment in tree.owners.all_deployments() {
+        let input = index.deployment_input(deployment);
+        if !input.files.is_empty() {
+            deployed.extend(input.resources.iter().chain(&input.components).cloned());
+            builds.push((input, Some(&deployment.claim)));
+        }
+    }
+
+    let unowned = index.top_level_resources().filter(|resource| !deployed.contains(*resource));
+    builds.extend(unowned.map(|resource| (index.resource_input(resource), None)));
+    builds
+}
+
+fn describe_build<'a>(
+    tree: &SurveyedTree<'_>,
+    candidates: &'a Candidates,
+    input: &BuildInput,
+    claim: Option<&DeployClaim>,
+) -> ReleaseBuild<'a> {
+    let mut files = input.files.clone();
+    for folder in input.resources.iter().chain(&input.components) {
+        // A kustomization that cannot be read makes the rendering inexact, which is reported.
+        files.extend(closure(tree.scan.files, folder).unwrap_or_default());
+    }
+
+    let patching_owner = claim.map(|claim| &claim.owner.file).filter(|_| input.settings.contains_key("patches"));
+    let patches = files
+        .iter()
+        .filter(|file| tree.graph.is_patch(file) || kustomization::NAMES.contains(&file.name()))
+        .chain(patching_owner)
+        .filter_map(|file| candidates.get_key_value(file))
+        .filter(|(_, text)| text.contains("backup") && text.contains("values"))
+        .map(|(file, text)| (file, text.as_str()))
+        .collect();
+
+    let entry_point = claim.map(|claim| claim.site.entry_point.clone()).unwrap_or_default();
+    ReleaseBuild { files, patches, entry_point, ..ReleaseBuild::default() }
+}
+
+fn substitute_variables(release: &mut Release, substitution: &Substitution) {
+    release.name = release.name.as_deref().map(|name| substitution.text(name));
+    for layer in &mut release.layers {
+        substitution.fill(&mut layer.values);
+    }
+}

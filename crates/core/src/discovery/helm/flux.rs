@@ -1,0 +1,126 @@
+//! Reads Flux `HelmRelease` objects, and traces their values back to files.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::Candidates;
+use super::release::{Layer, Release};
+use crate::discovery::config_objects::{ConfigObjects, ConfigReference};
+use crate::discovery::documents::{items, strings};
+use crate::discovery::rendering::parse_objects;
+use crate::discovery::scan::TreeScan;
+use crate::discovery::unmanaged::qualified_name;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+
+/// The build that contains a release.
+#[derive(Default)]
+pub(super) struct ReleaseBuild<'a> {
+    /// Its `ConfigMap` objects, by name.
+    pub(super) config_maps: BTreeMap<&'a str, Vec<&'a Object>>,
+    /// Every file that it reads.
+    pub(super) files: BTreeSet<RepoPath>,
+    /// The files that patch backup values, with their text.
+    pub(super) patches: Vec<(&'a RepoPath, &'a str)>,
+    /// The entry point of the site that applies it.
+    pub(super) entry_point: RepoPath,
+}
+
+pub(super) struct HelmReleaseReader<'a> {
+    scan: &'a TreeScan<'a>,
+    config: ConfigObjects<'a>,
+    /// The chart of each source that `chartRef` can name.
+    chart_sources: BTreeMap<String, String>,
+    /// The files that have a text, as their content or in a `ConfigMap`.
+    files_by_text: BTreeMap<String, Vec<&'a RepoPath>>,
+}
+
+impl<'a> HelmReleaseReader<'a> {
+    pub(super) fn new(scan: &'a TreeScan<'a>, candidates: &'a Candidates) -> Self {
+        let mut chart_sources = BTreeMap::new();
+        let mut files_by_text: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (file, text) in candidates {
+            files_by_text.entry(text.clone()).or_default().push(file);
+            if !text.contains("ConfigMap") && !text.contains("source.toolkit.fluxcd.io/") {
+                continue;
+            }
+
+            for object in parse_objects(text) {
+                let data = object.value["data"].as_object().into_iter().flatten();
+                for text in data.filter_map(|(_, value)| value.as_str()) {
+                    files_by_text.entry(text.to_owned()).or_default().push(file);
+                }
+                if let Some(chart) = object.text("/spec/chart").or(object.text("/spec/url")) {
+                    chart_sources.insert(format!("{}/{}", object.id.kind, object.id.name), chart.to_owned());
+                }
+            }
+        }
+        Self { scan, config: ConfigObjects::new(scan), chart_sources, files_by_text }
+    }
+
+    pub(super) fn read(
+        &mut self,
+        object: &Object,
+        file: &RepoPath,
+        build: &ReleaseBuild<'_>,
+    ) -> anyhow::Result<Release> {
+        let spec = &object.value["spec"];
+        let namespace = object.id.namespace.as_deref();
+        let mut release = Release::new(file, self.chart_of(object));
+        release.name = Some(qualified_name(spec["targetNamespace"].as_str().or(namespace), &object.id.name));
+
+        for path in strings(&spec["chart"]["spec"]["valuesFiles"]) {
+            release.layers.push(Layer::read(self.scan, &RepoPath::default(), path)?);
+        }
+        for entry in items(&spec["valuesFrom"]) {
+            let kind = entry["kind"].as_str().unwrap_or_default();
+            let name = entry["name"].as_str().unwrap_or_default();
+            let reference = ConfigReference { kind, name, namespace, file, entry_point: &build.entry_point };
+            if entry["targetPath"].as_str().is_none_or(|path| path.contains("backup")) {
+                release.layers.push(self.read_values_from(entry, &reference, build)?);
+            }
+        }
+
+        // A JSON patch does not name its target.
+        let patches =
+            build.patches.iter().filter(|(_, text)| text.contains(&object.id.name) || text.contains("/values"));
+        let files = [file].into_iter().chain(patches.map(|(file, _)| *file)).cloned().collect();
+        release.layers.push(Layer { files, values: spec["values"].clone(), unread: None });
+        release.add_overrides(spec, &["postRenderers"]);
+        Ok(release)
+    }
+
+    fn chart_of<'s>(&'s self, object: &'s Object) -> &'s str {
+        let kind = object.text("/spec/chartRef/kind").unwrap_or_default();
+        let name = object.text("/spec/chartRef/name").unwrap_or_default();
+        let referenced = self.chart_sources.get(&format!("{kind}/{name}")).map_or(name, String::as_str);
+        object.text("/spec/chart/spec/chart").unwrap_or(referenced)
+    }
+
+    /// Reads an entry of `valuesFrom`, preferably from the same build. The content of a Secret is never read.
+    fn read_values_from(
+        &mut self,
+        entry: &Value,
+        reference: &ConfigReference<'_>,
+        build: &ReleaseBuild<'_>,
+    ) -> anyhow::Result<Layer> {
+        let written = self.config.find(reference)?;
+        let written_file = written.map(|(file, _)| file);
+        let mut config_maps = build.config_maps.get(reference.name).into_iter().flatten().copied();
+        let text = config_maps
+            .find(|object| object.id.namespace.as_deref() == reference.namespace)
+            .or(written.map(|(_, object)| object))
+            .filter(|object| reference.kind == "ConfigMap" && object.value.get("sops").is_none())
+            .and_then(|object| object.value["data"][entry["valuesKey"].as_str().unwrap_or("values.yaml")].as_str());
+
+        let Some(text) = text.filter(|_| entry.get("targetPath").is_none()) else {
+            let location = written_file.map(|file| format!(" in `{file}`")).unwrap_or_default();
+            return Ok(Layer::unread(format!("{} `{}`{location}", reference.kind, reference.name)));
+        };
+
+        let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
+        let file = same_text.filter(|file| build.files.contains(*file)).max_by_key(|file| Some(*file) == written_file);
+        Ok(Layer::parse(file.or(written_file).unwrap_or(reference.file), text))
+    }
+}

@@ -1,0 +1,180 @@
+//! A Helm release with its layers of values, and the clusters that the merged values describe.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Value, json};
+
+use super::CHART;
+use super::chart::LocalChart;
+use crate::discovery::documents::{items, merge_values};
+use crate::discovery::rendering::read_text;
+use crate::discovery::scan::TreeScan;
+use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
+use crate::kustomize::files::Entry;
+use crate::model::backup::Backup;
+use crate::model::object::below;
+use crate::model::path::RepoPath;
+use crate::model::yaml;
+
+/// The chart of Percona Server, which has backup values of the same shape and another operator.
+const SIMILAR_CHART: &str = "ps-db";
+
+/// One source of values.
+#[derive(Clone, Default)]
+pub(super) struct Layer {
+    /// The files that contribute to it.
+    pub(super) files: Vec<RepoPath>,
+    pub(super) values: Value,
+    /// A description of the source, if its values cannot be read.
+    pub(super) unread: Option<String>,
+}
+
+impl Layer {
+    pub(super) fn unread(description: impl Into<String>) -> Self {
+        Self { unread: Some(description.into()), ..Self::default() }
+    }
+
+    /// Parses values. Encrypted values and templates count as unread.
+    pub(super) fn parse(file: &RepoPath, text: &str) -> Self {
+        let files = vec![file.clone()];
+        match yaml::documents(text) {
+            Ok(documents) if documents.iter().all(|document| document.get("sops").is_none()) => {
+                Self { files, values: merge_all(&documents), unread: None }
+            }
+            _ => Self { files, ..Self::unread(format!("the values in `{file}`")) },
+        }
+    }
+
+    /// Reads the values file at `path`, relative to `folder`.
+    pub(super) fn read(scan: &TreeScan<'_>, folder: &RepoPath, path: &str) -> anyhow::Result<Self> {
+        if let Ok(file) = folder.join(path) {
+            let file = scan.real(file)?;
+            if matches!(scan.entries.get(file.as_str()), Some(Entry::File { .. })) {
+                return Ok(Self::parse(&file, &read_text(scan.files, &file)?));
+            }
+        }
+        // A URL can contain a token.
+        Ok(Self::unread(if path.contains("://") { "a remote values file".to_owned() } else { format!("`{path}`") }))
+    }
+}
+
+/// An installation of a chart.
+pub(super) struct Release {
+    /// `[NAMESPACE/]NAME`, if known.
+    pub(super) name: Option<String>,
+    /// The file that declares the release.
+    pub(super) file: RepoPath,
+    /// The chart's name, address or path in the repository. Empty if unknown.
+    pub(super) chart: String,
+    /// The values, lowest precedence first.
+    pub(super) layers: Vec<Layer>,
+}
+
+impl Release {
+    pub(super) fn new(file: &RepoPath, chart: &str) -> Self {
+        Self { name: None, file: file.clone(), chart: chart.to_owned(), layers: Vec::new() }
+    }
+
+    pub(super) fn chart_name(&self) -> &str {
+        let last = self.chart.trim_end_matches('/').rsplit('/').next().unwrap_or_default();
+        last.split([':', '@', '?']).next().unwrap_or_default()
+    }
+
+    /// Adds values from the release's own file: a mapping, or YAML in a string.
+    pub(super) fn add_inline(&mut self, values: &Value) {
+        self.layers.push(match values {
+            Value::String(text) => Layer::parse(&self.file, text),
+            _ => Layer { files: vec![self.file.clone()], values: values.clone(), unread: None },
+        });
+    }
+
+    /// Records the fields of `spec` that leeward does not evaluate, if they mention backups.
+    pub(super) fn add_overrides(&mut self, spec: &Value, fields: &[&str]) {
+        let relevant = fields.iter().filter(|field| spec[**field].to_string().contains("backup"));
+        self.layers.extend(relevant.map(|field| Layer::unread(format!("`{field}`"))));
+    }
+
+    /// Returns the clusters that the release creates. `chart` is its chart, if that is in the repository.
+    pub(super) fn clusters(&self, chart: Option<&LocalChart>) -> Vec<UnmanagedCluster> {
+        let values = merge_all(self.layers.iter().map(|layer| &layer.values));
+        let origin = match self.chart_name() {
+            SIMILAR_CHART => return Vec::new(),
+            "" => ClusterOrigin::Values,
+            name => ClusterOrigin::Chart(name.to_owned()),
+        };
+
+        // The origin of each cluster, by the JSON pointer to its backup values.
+        let mut origins = BTreeMap::new();
+        if let Some(chart) = chart {
+            let enabled = chart.dependencies.iter().filter(|dependency| dependency.is_enabled(&values));
+            for dependency in enabled {
+                origins.insert(below("", &dependency.key) + "/backup", ClusterOrigin::Chart(CHART.to_owned()));
+            }
+            if let Some(template) = &chart.template {
+                let pointer = find_backup_values(&values, "").into_iter().find(|found| !origins.contains_key(found));
+                origins.insert(pointer.unwrap_or("/backup".to_owned()), ClusterOrigin::Template(template.clone()));
+            }
+        } else if self.chart_name() == CHART {
+            origins.insert("/backup".to_owned(), origin);
+        } else {
+            origins.extend(find_backup_values(&values, "").into_iter().map(|pointer| (pointer, origin.clone())));
+        }
+
+        let has_several = origins.len() > 1;
+        let mut clusters = Vec::new();
+        for (pointer, origin) in origins {
+            let mut cluster = self.cluster_at(&values, &pointer, origin);
+            if matches!(cluster.origin, ClusterOrigin::Template(_)) && chart.is_some_and(|chart| !chart.copies_values) {
+                cluster.backup = None;
+            }
+            if let Some(key) = pointer.rsplit('/').nth(1).filter(|key| has_several && !key.is_empty()) {
+                cluster.name = Some(self.name.as_ref().map_or_else(|| key.to_owned(), |name| format!("{name}-{key}")));
+            }
+            clusters.push(cluster);
+        }
+        clusters
+    }
+
+    fn cluster_at(&self, values: &Value, pointer: &str, origin: ClusterOrigin) -> UnmanagedCluster {
+        let contributing = self.layers.iter().filter(|layer| layer.values.pointer(pointer).is_some());
+        let mut settings_files: Vec<RepoPath> = contributing.flat_map(|layer| layer.files.clone()).collect();
+        settings_files.dedup();
+
+        let block = values.pointer(pointer).filter(|block| block["enabled"] != false);
+        // A chart with the same name may take other values. Enabled backups without storages go to an unknown location.
+        let has_known_shape = block.is_none_or(|block| block["storages"].is_object());
+
+        UnmanagedCluster {
+            name: self.name.clone(),
+            origin,
+            file: self.file.clone(),
+            settings_files,
+            backup: Backup::read(block.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
+            unread: self.layers.iter().filter_map(|layer| layer.unread.clone()).collect(),
+        }
+    }
+}
+
+fn merge_all<'a>(layers: impl IntoIterator<Item = &'a Value>) -> Value {
+    let mut merged = json!({});
+    for layer in layers.into_iter().filter(|layer| layer.is_object()) {
+        merge_values(&mut merged, layer);
+    }
+    merged
+}
+
+/// Returns pointers to the values that have the shape of `spec.backup`. This finds forks and wrappers of the chart.
+fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
+    let mut writers = items(&value["schedule"]).iter().chain([&value["pitr"]]);
+    if value["storages"].is_object() && writers.any(|writer| writer["storageName"].is_string()) {
+        return vec![pointer.to_owned()];
+    }
+
+    let fields = value.as_object().into_iter().flatten().map(|(key, child)| (key.clone(), child));
+    let elements = items(value).iter().enumerate().map(|(index, child)| (index.to_string(), child));
+    fields
+        .chain(elements)
+        .filter(|(key, _)| key != SIMILAR_CHART)
+        .flat_map(|(key, child)| find_backup_values(child, &below(pointer, &key)))
+        .collect()
+}

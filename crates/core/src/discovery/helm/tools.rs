@@ -1,0 +1,73 @@
+//! Reads the releases of helmfile and of kustomize's `helmCharts`.
+
+use serde_json::Value;
+
+use super::Candidates;
+use super::chart::has_file;
+use super::release::{Layer, Release};
+use crate::discovery::documents::{self, items, strings};
+use crate::discovery::scan::TreeScan;
+use crate::discovery::unmanaged::qualified_name;
+use crate::model::path::RepoPath;
+
+pub(super) fn find_releases(scan: &TreeScan<'_>, candidates: &Candidates) -> anyhow::Result<Vec<Release>> {
+    let mut releases = Vec::new();
+    for (file, text) in candidates {
+        for document in documents::read(text, |part| part.contains("releases:") || part.contains("helmCharts")).values {
+            for entry in items(&document["releases"]).iter().filter(|entry| entry["chart"].is_string()) {
+                releases.push(read_helmfile_release(scan, file, entry)?);
+            }
+            let chart_home = document["helmGlobals"]["chartHome"].as_str().unwrap_or("charts");
+            for entry in items(&document["helmCharts"]) {
+                releases.push(read_kustomize_release(scan, file, entry, chart_home)?);
+            }
+        }
+    }
+    Ok(releases)
+}
+
+fn read_helmfile_release(scan: &TreeScan<'_>, file: &RepoPath, entry: &Value) -> anyhow::Result<Release> {
+    let mut release = new_release(scan, file, entry["chart"].as_str().unwrap_or_default());
+    release.name = entry["name"].as_str().map(|name| qualified_name(entry["namespace"].as_str(), name));
+
+    for values in items(&entry["values"]) {
+        match values.as_str() {
+            Some(path) => release.layers.push(Layer::read(scan, &file.parent(), path)?),
+            None => release.add_inline(values),
+        }
+    }
+
+    let opaque = ["secrets", "inherit", "valuesTemplate"].into_iter().filter(|field| entry.get(field).is_some());
+    release.layers.extend(opaque.map(|field| Layer::unread(format!("`{field}`"))));
+    release.add_overrides(entry, &["set", "setString", "jsonPatches", "strategicMergePatches"]);
+    Ok(release)
+}
+
+fn read_kustomize_release(
+    scan: &TreeScan<'_>,
+    file: &RepoPath,
+    entry: &Value,
+    chart_home: &str,
+) -> anyhow::Result<Release> {
+    let mut release = new_release(scan, file, &format!("{chart_home}/{}", entry["name"].as_str().unwrap_or_default()));
+    release.name = entry["releaseName"].as_str().map(|name| qualified_name(entry["namespace"].as_str(), name));
+
+    if let Some(path) = entry["valuesFile"].as_str().filter(|_| entry["valuesMerge"] != "replace") {
+        release.layers.push(Layer::read(scan, &file.parent(), path)?);
+    }
+    release.add_inline(&entry["valuesInline"]);
+    if entry["valuesMerge"] == "merge" {
+        release.layers.reverse();
+    }
+
+    for path in strings(&entry["additionalValuesFiles"]) {
+        release.layers.push(Layer::read(scan, &file.parent(), path)?);
+    }
+    Ok(release)
+}
+
+/// Returns a release whose chart may be a path relative to `file`.
+fn new_release(scan: &TreeScan<'_>, file: &RepoPath, chart: &str) -> Release {
+    let local = file.parent().join(chart).ok().filter(|folder| has_file(scan, folder, "Chart.yaml"));
+    Release::new(file, local.as_ref().map_or(chart, RepoPath::as_str))
+}

@@ -1,0 +1,256 @@
+//! An index of the objects that define Secrets and stores, both as they are written and as they are deployed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Value, json};
+
+use super::{Candidate, SecretTree};
+use crate::discovery::kustomization::{self, Kustomization};
+use crate::discovery::{Owner, Root, argo, closure, documents, scan};
+use crate::kustomize::encoding::likely_text;
+use crate::kustomize::files::{Entry, Files};
+use crate::model::cluster::ClusterId;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::yaml;
+
+/// The kind under which an entry of `secretGenerator` is indexed.
+pub(super) const GENERATOR: &str = "SecretGenerator";
+/// A document without any of these words is not parsed.
+const KEYWORDS: [&str; 3] = ["Secret", "OnePasswordItem", "sealed-secrets"];
+
+/// The part that an object plays in delivering a Secret.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Role {
+    /// The object is, or creates, the Secret of this name.
+    Secret(String),
+    Store {
+        kind: String,
+        name: String,
+    },
+    SealingController,
+}
+
+/// A root as one controller object deploys it, or a single file that no build reads.
+pub(super) struct Bundle {
+    /// The root, or the folder of the file.
+    pub(super) path: RepoPath,
+    pub(super) owner: Option<Owner>,
+    pub(super) is_built: bool,
+    /// The input files that hold an object with a role.
+    pub(super) files: Vec<RepoPath>,
+    objects: Vec<Object>,
+}
+
+/// The objects with a role in one file.
+pub(super) struct ManifestFile {
+    pub(super) objects: Vec<Object>,
+    /// Whether the file is more than a single object.
+    pub(super) is_shared: bool,
+}
+
+#[derive(Clone, Copy)]
+struct Position {
+    bundle: usize,
+    object: usize,
+}
+
+#[derive(Default)]
+pub(super) struct Manifests {
+    pub(super) files: BTreeMap<RepoPath, ManifestFile>,
+    /// The contents of the env files that generators read.
+    pub(super) env_files: BTreeMap<RepoPath, String>,
+    bundles: Vec<Bundle>,
+    index: BTreeMap<Role, BTreeMap<RepoPath, Vec<Position>>>,
+}
+
+impl Manifests {
+    /// Reads a tree. `inputs` holds the input files of each root.
+    pub(super) fn read(tree: &SecretTree<'_>, inputs: &[BTreeSet<RepoPath>]) -> anyhow::Result<Self> {
+        let mut manifests = Self::default();
+
+        // kustomize takes a manifest with any file name.
+        let all_inputs: BTreeSet<&RepoPath> = inputs.iter().flatten().collect();
+        for (path, _) in tree.paths.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. })) {
+            let Ok(file) = RepoPath::parse(path) else { continue };
+            if scan::is_yaml(path) || all_inputs.contains(&file) {
+                manifests.read_file(tree.files, file)?;
+            }
+        }
+
+        let mut unbuilt: BTreeSet<RepoPath> = manifests.files.keys().cloned().collect();
+        for (root, inputs) in tree.roots.iter().zip(inputs) {
+            let files: Vec<_> = inputs.iter().filter(|file| manifests.files.contains_key(file)).cloned().collect();
+            if files.is_empty() {
+                continue;
+            }
+
+            // Each owner has its own namespace and variables. In a plain folder, the other files have no effect.
+            for owner in std::iter::once(root.owner.clone()).chain(root.other_owners.iter().cloned().map(Some)) {
+                let root =
+                    Root { owner: owner.clone(), other_owners: Vec::new(), manifests: files.clone(), ..root.clone() };
+                let Some(objects) = (tree.build)(&root) else { continue };
+
+                manifests.add(Bundle { path: root.path, owner, is_built: true, files: files.clone(), objects });
+                for file in &files {
+                    unbuilt.remove(file);
+                }
+            }
+        }
+
+        for file in unbuilt {
+            let objects = manifests.files[&file].objects.clone();
+            manifests.add(Bundle { path: file.parent(), owner: None, is_built: false, files: vec![file], objects });
+        }
+        Ok(manifests)
+    }
+
+    /// Returns the objects with a role that fit a cluster's namespace, on any site.
+    pub(super) fn find(&self, role: &Role, cluster: &ClusterId) -> Vec<Candidate<'_>> {
+        let positions = self.index.get(role).into_iter().flat_map(BTreeMap::values).flatten();
+        positions.map(|position| self.get(*position)).filter(|found| found.is_visible_to(cluster)).collect()
+    }
+
+    /// Returns the objects with a role that a cluster's own root builds for its namespace.
+    pub(super) fn find_in_root(&self, role: &Role, cluster: &ClusterId) -> Vec<Candidate<'_>> {
+        let positions = self.index.get(role).and_then(|roots| roots.get(&cluster.root)).into_iter().flatten();
+        let candidates = positions.map(|position| self.get(*position));
+        candidates.filter(|found| found.bundle.is_built && found.is_visible_to(cluster)).collect()
+    }
+
+    fn get(&self, position: Position) -> Candidate<'_> {
+        let bundle = &self.bundles[position.bundle];
+        Candidate { bundle, object: &bundle.objects[position.object] }
+    }
+
+    fn add(&mut self, mut bundle: Bundle) {
+        bundle.objects.retain(|object| !list_roles(object).is_empty());
+
+        for (number, object) in bundle.objects.iter().enumerate() {
+            let position = Position { bundle: self.bundles.len(), object: number };
+            for role in list_roles(object) {
+                self.index.entry(role).or_default().entry(bundle.path.clone()).or_default().push(position);
+            }
+        }
+        self.bundles.push(bundle);
+    }
+
+    fn read_file(&mut self, files: &dyn Files, file: RepoPath) -> anyhow::Result<()> {
+        let bytes = files.read(file.as_str())?;
+        let text = likely_text(&bytes);
+
+        let values = if kustomization::NAMES.contains(&file.name()) {
+            read_generators(&text)
+        } else {
+            documents::read(&text, |part| KEYWORDS.iter().any(|word| part.contains(word))).values
+        };
+        let objects: Vec<_> = values.into_iter().map(Object::new).filter(|one| !list_roles(one).is_empty()).collect();
+        let Some(first) = objects.first() else { return Ok(()) };
+
+        for env_file in objects.iter().flat_map(|object| list_env_files(&file, object)) {
+            if let Some(Entry::File { .. }) = files.entry(env_file.as_str())? {
+                let content = likely_text(&files.read(env_file.as_str())?).into_owned();
+                self.env_files.insert(env_file, content);
+            }
+        }
+
+        let is_shared = !yaml::documents(&text).is_ok_and(|all| all.len() == 1 && all[0] == first.value);
+        self.files.insert(file, ManifestFile { objects, is_shared });
+        Ok(())
+    }
+}
+
+impl Candidate<'_> {
+    /// Returns the namespace that the object is deployed to, if Git shows it.
+    pub(super) fn namespace(&self) -> Option<&str> {
+        self.object.id.namespace.as_deref().or_else(|| self.bundle.owner.as_ref()?.namespace.as_deref())
+    }
+
+    /// Returns whether the object can serve a cluster's namespace.
+    pub(super) fn is_visible_to(&self, cluster: &ClusterId) -> bool {
+        let kind = &self.object.id.kind;
+        let serves_all = kind.starts_with("Cluster") || kind == "HelmRelease";
+        serves_all || self.namespace().zip(cluster.namespace.as_deref()).is_none_or(|(own, wanted)| own == wanted)
+    }
+
+    /// Returns the controller object, if its patches or components may change this object after the build.
+    pub(super) fn patching_owner(&self) -> Option<&Owner> {
+        let owner = self.bundle.owner.as_ref()?;
+        let spec = &owner.manifest["spec"];
+        let kind = self.object.id.kind.as_str();
+
+        let may_match = |patch: &Value| match patch.get("target") {
+            // The kind of a target is a regular expression.
+            Some(target) => {
+                target["kind"].as_str().is_none_or(|own| own == kind || !own.chars().all(char::is_alphanumeric))
+            }
+            None => patch.to_string().contains(kind),
+        };
+        let may_change = |options: &Value| {
+            let lists = ["patches", "patchesJson6902", "patchesStrategicMerge"].map(|field| options[field].as_array());
+            options["components"].get(0).is_some() || lists.into_iter().flatten().flatten().any(may_match)
+        };
+
+        let by_argo = argo::sources(spec).iter().any(|(_, source)| may_change(&source["kustomize"]));
+        (by_argo || may_change(spec)).then_some(owner)
+    }
+}
+
+/// Returns the files that a root's build reads. The files of a broken root count as read by no build.
+pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> BTreeSet<RepoPath> {
+    match root.kustomization {
+        Some(_) => closure(files, &root.path).unwrap_or_default(),
+        None => root.manifests.iter().cloned().collect(),
+    }
+}
+
+/// Returns the env files of a generator that is defined in `file`.
+pub(super) fn list_env_files(file: &RepoPath, generator: &Object) -> Vec<RepoPath> {
+    let entries = generator.value["envs"].as_array().into_iter().flatten().chain([&generator.value["env"]]);
+    entries.filter_map(|entry| file.parent().join(entry.as_str()?).ok()).collect()
+}
+
+/// Returns each `secretGenerator` entry of a kustomization as an object.
+fn read_generators(text: &str) -> Vec<Value> {
+    let Ok(kustomization) = Kustomization::read(text) else { return Vec::new() };
+
+    let convert = |entry: &Value| {
+        let namespace = kustomization.field("namespace").unwrap_or(&entry["namespace"]);
+        let metadata = json!({"name": entry["name"], "namespace": namespace});
+        json!({"kind": GENERATOR, "metadata": metadata, "envs": entry["envs"], "env": entry["env"]})
+    };
+    kustomization.field("secretGenerator").and_then(Value::as_array).into_iter().flatten().map(convert).collect()
+}
+
+fn list_roles(object: &Object) -> BTreeSet<Role> {
+    if let Some(name) = object.made_secret() {
+        return [Role::Secret(name.to_owned())].into();
+    }
+
+    match object.id.kind.as_str() {
+        kind @ ("SecretStore" | "ClusterSecretStore") => {
+            [Role::Store { kind: kind.to_owned(), name: object.id.name.clone() }].into()
+        }
+        "HelmRelease" if object.text("/spec/chart/spec/chart") == Some("sealed-secrets") => {
+            [Role::SealingController].into()
+        }
+        // The schema of another operator is not known, so any name in its object may be that of the Secret.
+        kind if kind == "OnePasswordItem" || (kind.contains("Secret") && !kind.ends_with("PushSecret")) => {
+            collect_names(&object.value).into_iter().map(Role::Secret).collect()
+        }
+        _ => BTreeSet::new(),
+    }
+}
+
+fn collect_names(value: &Value) -> Vec<String> {
+    let of_field = |(field, value): (&String, &Value)| match value.as_str() {
+        Some(name) if field == "name" || field.ends_with("Name") => vec![name.to_owned()],
+        _ => collect_names(value),
+    };
+
+    match value {
+        Value::Object(fields) => fields.iter().flat_map(of_field).collect(),
+        Value::Array(items) => items.iter().flat_map(collect_names).collect(),
+        _ => Vec::new(),
+    }
+}

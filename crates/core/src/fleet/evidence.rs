@@ -1,0 +1,100 @@
+//! The evidence in a live cluster object for the root that it was applied from: its backup locations and its controller.
+
+use std::cmp::Ordering;
+use std::collections::BTreeSet;
+
+use super::ServerFacts;
+use crate::discovery::{Controller, Owner, Root};
+use crate::model::backup::{Backup, Storage};
+use crate::model::cluster::Cluster;
+use crate::model::live::Reading;
+use crate::model::object::Object;
+use crate::preview::is_elsewhere;
+
+/// The properties in Git that can distinguish two clusters with the same name.
+#[derive(Debug, Default)]
+pub(super) struct Fingerprint {
+    locations: BTreeSet<String>,
+    pub(super) owners: Vec<Owner>,
+}
+
+impl Fingerprint {
+    pub(super) fn new(root: &Root, cluster: &Cluster) -> Self {
+        Self { locations: locations(&cluster.backup), owners: root.owners().cloned().collect() }
+    }
+}
+
+/// Whether a controller object from Git applies the live cluster, in ascending order of support.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Ownership {
+    Refuted,
+    Unknown,
+    Confirmed,
+}
+
+pub(super) struct Evidence<'a> {
+    facts: ServerFacts<'a>,
+    locations: BTreeSet<String>,
+}
+
+impl<'a> Evidence<'a> {
+    pub(super) fn new(facts: ServerFacts<'a>) -> Self {
+        let locations = facts.cluster.backup().as_ref().map(locations).unwrap_or_default();
+        Self { facts, locations }
+    }
+
+    /// Returns `Greater` if the live object is `first`, `Less` if it is `second`, and `Equal` if it could be either.
+    pub(super) fn compare(&self, first: &Fingerprint, second: &Fingerprint) -> Ordering {
+        let by_location =
+            self.has_distinctive_location(first, second).cmp(&self.has_distinctive_location(second, first));
+        by_location.then_with(|| self.ownership(first).cmp(&self.ownership(second)))
+    }
+
+    pub(super) fn has_all_locations(&self, cluster: &Fingerprint) -> bool {
+        cluster.locations.is_subset(&self.locations)
+    }
+
+    pub(super) fn is_applied_from(&self, cluster: &Fingerprint) -> bool {
+        self.ownership(cluster) == Ownership::Confirmed
+    }
+
+    /// Returns whether the live object has a location that `cluster` has and `other` lacks.
+    fn has_distinctive_location(&self, cluster: &Fingerprint, other: &Fingerprint) -> bool {
+        cluster.locations.difference(&other.locations).any(|location| self.locations.contains(location))
+    }
+
+    fn ownership(&self, cluster: &Fingerprint) -> Ownership {
+        cluster.owners.iter().map(|owner| self.ownership_by(owner)).max().unwrap_or(Ownership::Unknown)
+    }
+
+    fn ownership_by(&self, owner: &Owner) -> Ownership {
+        let id = Object::new(owner.manifest.clone()).id;
+        let live_owner = self.facts.controllers.get(&id).and_then(Reading::found);
+
+        // Sites often use one name for their controller objects, so a matching name alone confirms nothing.
+        match (self.tracked_by(owner.controller), live_owner) {
+            (_, Some(live)) if is_elsewhere(&owner.manifest, live) => Ownership::Refuted,
+            (Some(name), _) if name != id.name => Ownership::Refuted,
+            (Some(_), Some(_)) => Ownership::Confirmed,
+            _ => Ownership::Unknown,
+        }
+    }
+
+    /// Returns the name of the Kustomization or Application that the controller recorded in the live object.
+    fn tracked_by(&self, controller: Controller) -> Option<&str> {
+        let metadata = &self.facts.cluster.value["metadata"];
+        match controller {
+            Controller::Flux => metadata["labels"]["kustomize.toolkit.fluxcd.io/name"].as_str(),
+            Controller::ArgoCd => {
+                // The format is `[NAMESPACE_]APPLICATION:GROUP/KIND:NAMESPACE/NAME`.
+                let tracking_id = metadata["annotations"]["argocd.argoproj.io/tracking-id"].as_str()?;
+                tracking_id.split(':').next()?.rsplit('_').next()
+            }
+        }
+    }
+}
+
+/// Returns `ENDPOINT/BUCKET/PREFIX` of each storage, except those with an unresolved Flux variable.
+fn locations(backup: &Backup) -> BTreeSet<String> {
+    backup.storages.values().filter_map(Storage::resolved_location).collect()
+}

@@ -1,0 +1,189 @@
+//! The clusters of a repository, and the rules that match a live object to one of them.
+//!
+//! Sites that are built from one base have clusters with the same namespace and name. Finding such an object on an
+//! API server therefore does not show which cluster of the repository it is.
+
+mod evidence;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::discovery::Root;
+use crate::failure::{Failure, refused};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::config::Config;
+use crate::model::live::Reading;
+use crate::model::object::{Object, ObjectId};
+use crate::model::observed::ClusterState;
+use crate::model::shell::quoted;
+use evidence::{Evidence, Fingerprint};
+
+/// All clusters that one revision of a repository deploys.
+#[derive(Debug, Default)]
+pub struct Fleet {
+    config: Config,
+    /// The clusters, grouped by `metadata.name`.
+    by_name: BTreeMap<String, BTreeMap<ClusterId, Fingerprint>>,
+    /// Whether a root could not be built. It may hold a cluster of any name.
+    is_incomplete: bool,
+}
+
+/// The facts that one API server returned about a cluster object.
+#[derive(Clone, Copy)]
+pub struct ServerFacts<'a> {
+    /// The kubeconfig context, or `None` for the service account of a pod.
+    pub context: Option<&'a str>,
+    pub cluster: &'a ClusterState,
+    /// The objects named by [`Fleet::controller_objects`].
+    pub controllers: &'a BTreeMap<ObjectId, Reading>,
+}
+
+/// The reason why a live object does not count for a cluster of the repository.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Mismatch {
+    /// `leeward.yaml` gives the cluster this other context.
+    OtherContext(String),
+    /// The live object is this other cluster of the repository.
+    OtherCluster(ClusterId),
+    /// The live object could equally be this other cluster of the repository.
+    Ambiguous(ClusterId),
+    /// The live object lacks the cluster's storages, so it may come from a root that does not build.
+    OtherStorages,
+}
+
+impl Mismatch {
+    /// Returns whether the live object is known to be a different cluster.
+    pub fn is_certain(&self) -> bool {
+        matches!(self, Self::OtherContext(_) | Self::OtherCluster(_))
+    }
+
+    /// Returns the refusal to use `server` for the cluster `id`.
+    pub fn to_failure(&self, id: &ClusterId, server: &str) -> Failure {
+        let name = id.short();
+        let fact = match self {
+            Self::OtherContext(context) => {
+                let fact = format!("leeward.yaml says that `{id}` runs in context `{context}`, not in {server}");
+                return refused(fact).hint(format!("--context {}", quoted(context)));
+            }
+            Self::OtherCluster(other) => format!("`{name}` in {server} is `{other}`, not `{id}`"),
+            Self::Ambiguous(other) => format!("cannot tell whether `{name}` in {server} is `{id}` or `{other}`"),
+            Self::OtherStorages => {
+                format!("cannot tell whether `{name}` in {server} is `{id}`: its storages differ from those in Git")
+            }
+        };
+
+        refused(fact).hint(context_hint(id))
+    }
+}
+
+/// Returns the advice to configure the context of a cluster.
+pub fn context_hint(id: &ClusterId) -> String {
+    let key = serde_json::Value::from(id.to_string());
+    format!("in leeward.yaml, set `clusters: {{{key}: {{context: NAME}}}}`")
+}
+
+impl Fleet {
+    /// Returns a fleet without clusters.
+    pub fn new(config: Config) -> Self {
+        Self { config, ..Self::default() }
+    }
+
+    /// Adds the clusters that a root builds.
+    pub fn add_root(&mut self, root: &Root, clusters: &[Cluster]) {
+        for cluster in clusters {
+            let group = self.by_name.entry(cluster.id.name.clone()).or_default();
+            group.insert(cluster.id.clone(), Fingerprint::new(root, cluster));
+        }
+    }
+
+    /// Records that a root could not be built.
+    pub fn mark_incomplete(&mut self) {
+        self.is_incomplete = true;
+    }
+
+    pub fn config(&self) -> &Config {
+        &self.config
+    }
+
+    pub fn clusters(&self) -> impl Iterator<Item = &ClusterId> {
+        self.by_name.values().flat_map(BTreeMap::keys)
+    }
+
+    /// Returns whether another cluster of the repository has, or may have, the same namespace and name.
+    pub fn has_name_clash(&self, id: &ClusterId) -> bool {
+        self.is_incomplete || self.same_named(id).next().is_some()
+    }
+
+    /// Returns the known clusters of other roots that have, or may have, the same namespace and name.
+    pub fn name_clashes<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = &'a ClusterId> {
+        self.same_named(id).map(|(other, _)| other)
+    }
+
+    /// Returns the Flux and Argo CD objects that help to tell `id` from clusters with the same name.
+    pub fn controller_objects(&self, id: &ClusterId) -> BTreeSet<ObjectId> {
+        let fingerprint = self.fingerprint(id).filter(|_| self.has_name_clash(id));
+        let owners = fingerprint.into_iter().flat_map(|fingerprint| &fingerprint.owners);
+        owners.map(|owner| Object::new(owner.manifest.clone()).id).collect()
+    }
+
+    /// Checks that `leeward.yaml` does not give the cluster a context other than `context`.
+    pub fn check_context(&self, id: &ClusterId, context: Option<&str>) -> Result<(), Mismatch> {
+        match self.config.conflicting_context(id, context) {
+            Some(configured) => Err(Mismatch::OtherContext(configured.to_owned())),
+            None => Ok(()),
+        }
+    }
+
+    /// Checks that a live object with the cluster's namespace and name is that cluster.
+    ///
+    /// Evidence from the live object outranks a configured context, which may be a mistake.
+    pub fn check_identity(&self, id: &ClusterId, facts: ServerFacts<'_>) -> Result<(), Mismatch> {
+        self.check_context(id, facts.context)?;
+
+        let unbuilt = Fingerprint::default();
+        let own = self.fingerprint(id).unwrap_or(&unbuilt);
+        let evidence = Evidence::new(facts);
+        let is_configured_here = |id| facts.context.is_some() && self.config.context(id) == facts.context;
+        let is_configured = is_configured_here(id);
+
+        let mut ambiguous = None;
+        for (other_id, other) in self.same_named(id) {
+            let preference = evidence.compare(own, other);
+            if preference.is_gt() {
+                continue;
+            }
+
+            let is_other_configured = is_configured_here(other_id);
+            if preference.is_lt() || (is_other_configured && !is_configured) {
+                return Err(Mismatch::OtherCluster(other_id.clone()));
+            }
+
+            let is_other_elsewhere = self.check_context(other_id, facts.context).is_err();
+            if is_other_configured || !(is_configured || is_other_elsewhere) {
+                ambiguous.get_or_insert(other_id);
+            }
+        }
+        if let Some(other) = ambiguous {
+            return Err(Mismatch::Ambiguous(other.clone()));
+        }
+
+        if !self.is_incomplete || is_configured || evidence.has_all_locations(own) || evidence.is_applied_from(own) {
+            Ok(())
+        } else {
+            Err(Mismatch::OtherStorages)
+        }
+    }
+
+    fn fingerprint(&self, id: &ClusterId) -> Option<&Fingerprint> {
+        self.by_name.get(&id.name)?.get(id)
+    }
+
+    /// Returns the clusters of other roots that share the name and may share the namespace.
+    fn same_named<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = (&'a ClusterId, &'a Fingerprint)> {
+        let group = self.by_name.get(&id.name).into_iter().flatten();
+        group.filter(move |(other, _)| {
+            other.root != id.root && id.namespace.as_deref().is_none_or(|namespace| other.may_be_in(namespace))
+        })
+    }
+}

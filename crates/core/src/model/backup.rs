@@ -1,0 +1,278 @@
+//! The backup block of a cluster as the operator reads it: storages, schedules, point-in-time recovery.
+//! Keeps the whole value of each part, so that nothing a user wrote is lost when a part is copied.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use serde_json::Value;
+
+use super::location::{authority_of, endpoint_in};
+use crate::failure::{Failure, refused};
+
+/// The backup block, read.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Backup {
+    /// The block as the build gives it.
+    pub value: Value,
+    /// Storages by name.
+    pub storages: BTreeMap<String, Storage>,
+    /// Schedules in order.
+    pub schedules: Vec<Schedule>,
+    /// Point-in-time recovery.
+    pub pitr: Pitr,
+}
+
+/// An entry of `storages`.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Storage {
+    pub name: String,
+    pub value: Value,
+}
+
+/// An entry of `schedule`.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Schedule {
+    /// Its name: what retention counts by (docs/operator.md 5, "retention trap").
+    pub name: String,
+    /// The cron expression.
+    pub cron: String,
+    /// The storage it writes to.
+    pub storage: String,
+    pub value: Value,
+}
+
+/// The `pitr` block; one that is absent is off.
+#[derive(Debug, Clone, PartialEq, Serialize, Default)]
+pub struct Pitr {
+    /// Whether binlogs are collected.
+    pub enabled: bool,
+    /// The storage they go to.
+    pub storage: Option<String>,
+    pub value: Value,
+}
+
+impl Backup {
+    /// Reads a backup block.
+    ///
+    /// # Errors
+    /// Refuses shapes that the CRD refuses, naming the field.
+    pub fn read(value: &Value) -> Result<Self, Failure> {
+        Ok(Self { value: value.clone(), storages: storages(value)?, schedules: schedules(value)?, pitr: pitr(value)? })
+    }
+
+    /// Returns a schedule by name.
+    pub fn schedule(&self, name: &str) -> Option<&Schedule> {
+        self.schedules.iter().find(|schedule| schedule.name == name)
+    }
+
+    /// Returns the schedules that write to a storage.
+    pub fn schedules_on<'a>(&'a self, storage: &'a str) -> impl Iterator<Item = &'a Schedule> {
+        self.schedules.iter().filter(move |schedule| schedule.storage == storage)
+    }
+
+    /// Returns whether a schedule, or PITR that is on, writes to a storage.
+    pub fn uses(&self, storage: &str) -> bool {
+        self.schedules_on(storage).next().is_some() || self.pitr_on() == Some(storage)
+    }
+
+    /// Returns the storage of PITR where it is on.
+    pub fn pitr_on(&self) -> Option<&str> {
+        self.pitr.storage.as_deref().filter(|_| self.pitr.enabled)
+    }
+
+    /// `allowParallel`, which the operator takes as true when absent (docs/operator.md 1).
+    pub fn allows_parallel(&self) -> bool {
+        self.value.get("allowParallel").and_then(Value::as_bool).unwrap_or(true)
+    }
+}
+
+impl Schedule {
+    /// Returns how many good backups it keeps (`None`: all), and whether data goes with a Backup object: by its `retention`, else
+    /// by the older `keep`.
+    pub fn keeps(&self) -> (Option<u64>, bool) {
+        let retention = &self.value["retention"];
+        let (count, deletes_data) = if retention.is_object() {
+            let is_count = retention["type"].as_str().is_none_or(|kind| kind == "count");
+            (retention["count"].as_u64().filter(|_| is_count), retention["deleteFromStorage"].as_bool().unwrap_or(true))
+        } else {
+            (self.value["keep"].as_u64(), true)
+        };
+        let count = count.filter(|count| *count > 0);
+        (count, deletes_data && count.is_some())
+    }
+}
+
+impl Pitr {
+    /// Returns whether `resources` ask for something, but neither `requests` nor `limits` for memory: the operator's
+    /// reconcile panics on it while binlogs are collected (docs/operator.md 1).
+    pub fn lacks_memory(&self) -> bool {
+        let parts = ["requests", "limits"].map(|part| self.value["resources"][part].as_object());
+        let set = || parts.into_iter().flatten().flatten().filter(|(_, value)| !value.is_null());
+        self.enabled && set().next().is_some() && set().all(|(resource, _)| resource != "memory")
+    }
+}
+
+impl Storage {
+    /// Returns the storage type: `s3`, `azure`, `filesystem`.
+    pub fn kind(&self) -> &str {
+        self.value.get("type").and_then(Value::as_str).unwrap_or_default()
+    }
+
+    /// Returns a text inside the `s3` or `azure` block.
+    pub fn text(&self, field: &str) -> Option<&str> {
+        self.value.get(self.kind())?.get(field)?.as_str().filter(|text| !text.is_empty())
+    }
+
+    /// Returns `endpointUrl` without a path, and `bucket[/prefix]` without `s3.prefix`. With `forcePathStyle`, a path in the URL
+    /// replaces `bucket` (docs/operator.md 12.24).
+    pub fn url_and_bucket(&self) -> (Option<&str>, Option<&str>) {
+        let (url, bucket) =
+            (self.text("endpointUrl"), self.text(if self.kind() == "azure" { "container" } else { "bucket" }));
+        let is_path_style = self.value.pointer("/s3/forcePathStyle") == Some(&Value::Bool(true));
+        let Some(url) = url.filter(|_| is_path_style) else { return (url, bucket) };
+        let start = url.find("://").map_or(0, |at| at + 3);
+        let end = url[start..].find('/').map_or(url.len(), |at| start + at);
+        let path = url[end..].trim_matches('/');
+        (Some(&url[..end]), if path.is_empty() { bucket } else { Some(path) })
+    }
+
+    /// Returns the bucket or container alone.
+    pub fn bucket(&self) -> Option<&str> {
+        self.url_and_bucket().1?.trim_matches('/').split('/').next()
+    }
+
+    /// Returns the bucket or container and the prefix, however the two are written.
+    pub fn bucket_and_prefix(&self) -> (String, String) {
+        let written = self.url_and_bucket().1.unwrap_or_default().trim_matches('/');
+        let (bucket, first) = written.split_once('/').unwrap_or((written, ""));
+        let parts = [first, self.text("prefix").unwrap_or_default()].map(|part| part.trim_matches('/'));
+        let prefix: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
+        (bucket.to_owned(), prefix.join("/"))
+    }
+
+    /// Returns the place this storage fails with: host and port of its endpoint, or itself where it has none.
+    pub fn endpoint(&self) -> String {
+        match (self.kind(), self.url_and_bucket().0) {
+            ("s3", url) => endpoint_in(url.unwrap_or("https://s3.amazonaws.com"), self.text("region")),
+            (_, Some(url)) => authority_of(url),
+            (kind, None) => format!("{kind}:{}", self.name),
+        }
+    }
+
+    /// Returns `endpoint/bucket/prefix` or `endpoint/container/prefix`: where the bytes lie. `None` for a volume.
+    pub fn place(&self) -> Option<String> {
+        let (bucket, prefix) = self.bucket_and_prefix();
+        let slash = if prefix.is_empty() { "" } else { "/" };
+        (!bucket.is_empty()).then(|| format!("{}/{bucket}{slash}{prefix}", self.endpoint()))
+    }
+
+    /// Returns whether the storage has a bucket, a container or a volume claim.
+    pub fn has_location(&self) -> bool {
+        match self.kind() {
+            "filesystem" => self.value.pointer("/volume/persistentVolumeClaim").is_some(),
+            _ => self.place().is_some(),
+        }
+    }
+
+    /// Returns [`Self::place`], unless it has a Flux variable whose value is not in Git.
+    pub fn resolved_location(&self) -> Option<String> {
+        self.place().filter(|location| !location.contains("${"))
+    }
+
+    /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be any endpoint.
+    pub fn has_unresolved_endpoint(&self) -> bool {
+        self.value[self.kind()]["endpointUrl"].to_string().contains(['$', '{'])
+    }
+
+    /// Returns the Secret with the keys.
+    pub fn credentials_secret(&self) -> Option<&str> {
+        self.text("credentialsSecret")
+    }
+
+    /// Returns whether TLS certificates are verified; the operator's default is to verify.
+    pub fn verifies_tls(&self) -> bool {
+        self.value.get("verifyTLS").and_then(Value::as_bool).unwrap_or(true)
+    }
+}
+
+fn storages(value: &Value) -> Result<BTreeMap<String, Storage>, Failure> {
+    let Some(entries) = present(value, "storages") else { return Ok(BTreeMap::new()) };
+    let entries = entries.as_object().ok_or_else(|| refused("`storages` of the backup block is not a mapping"))?;
+    let storage =
+        |(name, value): (&String, &Value)| (name.clone(), Storage { name: name.clone(), value: value.clone() });
+    Ok(entries.iter().map(storage).collect())
+}
+
+/// Reads `schedule`.
+fn schedules(value: &Value) -> Result<Vec<Schedule>, Failure> {
+    let Some(entries) = present(value, "schedule") else { return Ok(Vec::new()) };
+    let entries = entries.as_array().ok_or_else(|| refused("`schedule` of the backup block is not a list"))?;
+    entries.iter().enumerate().map(|(index, value)| schedule(index, value)).collect()
+}
+
+/// Reads one entry of `schedule`.
+fn schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
+    let text = |field: &str| {
+        let text = value.get(field).and_then(Value::as_str).map(str::to_owned);
+        text.ok_or_else(|| refused(format!("`schedule/{index}/{field}` of the backup block is missing or not a text")))
+    };
+    Ok(Schedule { name: text("name")?, cron: text("schedule")?, storage: text("storageName")?, value: value.clone() })
+}
+
+fn pitr(value: &Value) -> Result<Pitr, Failure> {
+    let Some(value) = present(value, "pitr") else { return Ok(Pitr::default()) };
+    let enabled = match value.get("enabled") {
+        None | Some(Value::Null) => false,
+        Some(Value::Bool(enabled)) => *enabled,
+        Some(_) => return Err(refused("`pitr/enabled` of the backup block is not true or false")),
+    };
+    let storage = value.get("storageName").and_then(Value::as_str).filter(|name| !name.is_empty()).map(str::to_owned);
+    Ok(Pitr { enabled, storage, value: value.clone() })
+}
+
+/// Returns a field that is there and not null.
+fn present<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
+    value.get(field).filter(|value| !value.is_null())
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_storage_has_one_place_however_it_is_written() {
+        let place = |s3: Value| Storage { name: "a".to_owned(), value: json!({"type": "s3", "s3": s3}) }.place();
+        let minio = "https://minio.a.example";
+        for s3 in [
+            json!({"endpointUrl": minio, "bucket": "b/c1"}),
+            json!({"endpointUrl": "HTTPS://MinIO.a.example:443/", "bucket": "b", "prefix": "c1/"}),
+            json!({"endpointUrl": format!("{minio}/b/c1/"), "forcePathStyle": true}),
+            json!({"endpointUrl": format!("{minio}/b"), "forcePathStyle": true, "bucket": "ignored", "prefix": "c1"}),
+            json!({"endpointUrl": minio, "forcePathStyle": true, "bucket": "b/c1"}),
+        ] {
+            assert_eq!(place(s3.clone()).as_deref(), Some("minio.a.example:443/b/c1"), "{s3}");
+        }
+        let amazon = json!({"bucket": "b", "region": "eu-west-1"});
+        let mut global = amazon.clone();
+        global["endpointUrl"] = json!("https://s3.amazonaws.com");
+        assert_eq!(place(amazon), place(global));
+        assert_eq!(place(json!({"endpointUrl": minio})), None);
+    }
+
+    #[test]
+    fn retention_is_read_as_the_operator_reads_it() {
+        for (value, keeps) in [
+            (json!({"keep": 3}), (Some(3), true)),
+            (json!({"keep": 3, "retention": {"type": "count", "count": 5}}), (Some(5), true)),
+            (json!({"retention": {"count": 5, "deleteFromStorage": false}}), (Some(5), false)),
+            (json!({"retention": {"type": "count", "count": 0}}), (None, false)),
+            (json!({"retention": {"type": "age", "count": 4}}), (None, false)),
+            (json!({}), (None, false)),
+        ] {
+            let [name, cron, storage] = ["daily", "0 3 * * *", "a"].map(str::to_owned);
+            assert_eq!(Schedule { name, cron, storage, value: value.clone() }.keeps(), keeps, "{value}");
+        }
+    }
+}

@@ -1,0 +1,125 @@
+//! Bytes of Git → an incident. Anybody may push a branch: what is read here is shown, typed and written again, so a file that
+//! leeward would not have written must never pass for one of its own.
+
+use jiff::Timestamp;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::{Incident, Stage};
+use crate::failure::{Failure, refused};
+use crate::model::location::amazon;
+use crate::model::name::{IncidentId, object_name};
+use crate::model::path::RepoPath;
+use crate::model::yaml;
+
+/// What tells the format of a file.
+#[derive(Deserialize, Default)]
+#[serde(default, rename_all = "camelCase")]
+struct Header {
+    /// The format.
+    api_version: String,
+    /// What it describes.
+    kind: String,
+}
+
+impl Incident {
+    /// Parses the file.
+    ///
+    /// # Errors
+    /// Refuses other formats, unknown fields, ids that are none, and fields that leeward would not have written.
+    pub fn parse(text: &str) -> Result<Self, Failure> {
+        // Before its fields: those of another format are others.
+        let header: Header = yaml::parse(text)?;
+        if header.api_version != "leeward/v1" || header.kind != "Incident" {
+            let found = format!("`{}` `{}`", header.api_version.escape_debug(), header.kind.escape_debug());
+            return Err(refused(format!("{found} is not `leeward/v1` `Incident`: written by a newer leeward?")));
+        }
+        let mut incident: Self = yaml::parse(text)?;
+        // Files of leeward 0.1 have it as the user wrote it.
+        if let Some(endpoint) = amazon(&incident.from.endpoint, None) {
+            incident.from.endpoint = endpoint;
+        }
+        IncidentId::parse(&incident.id)?;
+        incident.check()?;
+        Ok(incident)
+    }
+
+    /// Returns what bytes of a tree say; `None` where they are no incident of leeward's.
+    pub fn of_bytes(bytes: &[u8]) -> Option<Self> {
+        Self::parse(std::str::from_utf8(bytes).ok()?).ok()
+    }
+
+    /// Refuses fields that no leeward wrote: what is read here is shown, typed and written again.
+    fn check(&self) -> Result<(), Failure> {
+        if self.opened_at.parse::<Timestamp>().is_err() {
+            let text = self.opened_at.escape_debug();
+            return Err(refused(format!("`opened_at` `{text}` of the incident is not an RFC 3339 time")));
+        }
+        if self.stage == Stage::Cleanup {
+            return Err(refused("an incident has no stage `cleanup`: its file goes then"));
+        }
+        let all = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
+        if let Some((field, text)) = control(&all, "") {
+            let text = text.escape_debug();
+            return Err(refused(format!("`{field}` `{text}` of the incident has a control character")));
+        }
+        if RepoPath::parse(&self.cluster.root).is_err() {
+            let fact =
+                format!("`cluster/root` `{}` of the incident is not a path inside the repository", self.cluster.root);
+            return Err(refused(fact));
+        }
+        self.confirmed_backup.as_deref().map_or(Ok(()), |name| object_name("`confirmed_backup`", name).map(drop))
+    }
+}
+
+/// Returns the first text with a control character, and the field it is in.
+fn control<'a>(value: &'a Value, field: &str) -> Option<(String, &'a str)> {
+    match value {
+        Value::String(text) => text.contains(char::is_control).then(|| (field.to_owned(), text.as_str())),
+        Value::Array(items) => items.iter().find_map(|item| control(item, field)),
+        Value::Object(fields) => fields.iter().find_map(|(name, value)| {
+            let path = if field.is_empty() { name.clone() } else { format!("{field}/{name}") };
+            control(value, &path)
+        }),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A file as leeward writes it.
+    const FILE: &str = r#"
+apiVersion: leeward/v1
+kind: Incident
+id: "minio-a-1122"
+stage: "resume"
+action: "failover"
+cause: {name: "", reason: "disks gone"}
+opened_at: "2026-11-22T10:00:00Z"
+cluster: {root: "clusters/prod", namespace: "pxc", name: "cluster1", crVersion: "1.19.0"}
+from: {storages: ["minio-a"], endpoint: "minio.a.example:9000"}
+to: {target: "minio-b", storages: ["minio-b"], binlogs: "minio-b-binlogs"}
+schedules: [{was: "daily", now: "daily-minio-a-1122", storage_was: "minio-a", retention_was: null}]
+pitr: {was_enabled: true, storage_was: "minio-a"}
+confirmed_backup: "manual-1"
+"#;
+
+    #[test]
+    fn refuses_fields_that_no_leeward_wrote() {
+        Incident::parse(FILE).unwrap();
+        Incident::parse(&FILE.replace("clusters/prod", "")).unwrap();
+        let refusals = [
+            ("2026-11-22T10:00:00Z", "yesterday", "`opened_at` `yesterday` of the incident is not an RFC 3339 time"),
+            ("disks gone", r"a\nb", r"`cause/reason` `a\nb` of the incident has a control character"),
+            (r#""minio-b"]"#, r#""b\e"]"#, r"`to/storages` `b\u{1b}` of the incident has a control character"),
+            ("daily-minio", r"\tdaily", r"`schedules/now` `\tdaily-a-1122` of the incident has a control character"),
+            ("clusters/prod", "../up", "`cluster/root` `../up` of the incident is not a path inside the repository"),
+            ("manual-1", "Manual 1", "`confirmed_backup` `Manual 1` is not a name Kubernetes accepts"),
+        ];
+        for (was, now, fact) in refusals {
+            assert_eq!(Incident::parse(&FILE.replace(was, now)).unwrap_err().fact, fact);
+        }
+    }
+}

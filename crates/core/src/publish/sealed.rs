@@ -1,0 +1,67 @@
+//! Commands for Sealed Secrets. `kubeseal` accepts any site's certificate, so a command never relies on the current context.
+
+use super::{FIELDS, KubeContext, Request, SESSION_TOKEN, Steps, UNKNOWN_CONTEXT, quote_path};
+use crate::discovery::SecretSource;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::shell::quoted;
+
+/// Seals the key into an existing `SealedSecret`. `written` is that object as its file holds it.
+pub(super) fn update(
+    request: &Request<'_>,
+    source: &SecretSource,
+    written: &Object,
+    is_shared: bool,
+) -> Result<Steps, String> {
+    let deployed = &source.object;
+    let spec = &deployed.value["spec"];
+    if !request.has_token && spec["encryptedData"].get(SESSION_TOKEN).is_some() {
+        return Err(format!("seal the key yourself, and remove the old `{SESSION_TOKEN}`"));
+    }
+    if FIELDS.iter().any(|field| spec["template"]["data"].get(field).is_some()) {
+        return Err("a template computes the key: seal its inputs yourself".to_owned());
+    }
+
+    let annotations = &deployed.value["metadata"]["annotations"];
+    let is_set = |scope: &&str| annotations[format!("sealedsecrets.bitnami.com/{scope}")] == "true";
+    let scope = ["cluster-wide", "namespace-wide"].into_iter().find(is_set);
+    let scope_flag = scope.map(|scope| format!(" --scope {scope}")).unwrap_or_default();
+
+    // `--merge-into` drops other objects, and seals for the name and namespace that the file has.
+    let is_renamed = written.id.name != deployed.id.name
+        || written.id.namespace.as_deref().is_some_and(|namespace| Some(namespace) != request.namespace);
+    if is_shared || (is_renamed && scope != Some("cluster-wide")) {
+        let steps = seal(request, &deployed.id.name, &scope_flag)?;
+        return Ok(steps.with_note("copy the values of `encryptedData` that this prints into the file"));
+    }
+
+    seal(request, &deployed.id.name, &format!("{scope_flag} --merge-into {}", quote_path(&source.file)))
+}
+
+pub(super) fn create(request: &Request<'_>, file: &RepoPath) -> Result<Steps, String> {
+    seal(request, request.secret, &format!(" --sealed-secret-file {}", quote_path(file)))
+}
+
+fn seal(request: &Request<'_>, name: &str, output_flags: &str) -> Result<Steps, String> {
+    let has_context = matches!(request.context, KubeContext::Named(_));
+    let connection = if has_context { request.connection_flags()? } else { String::new() };
+    let manifest = request.print_manifest(name, Some(request.require_namespace()?), &connection)?;
+    let command =
+        |flags: &str| Steps::single(format!("{manifest} | kubeseal{connection} --format yaml{flags}{output_flags}"));
+
+    // The controller knows better than a certificate in the top folder, which says nothing about its site.
+    let certificate = request.sealing.certificate.as_ref().filter(|file| !has_context || file.as_str().contains('/'));
+    match (certificate, &request.sealing.controller) {
+        (Some(file), _) => Ok(command(&format!(" --cert {}", quote_path(file)))),
+        (None, _) if !has_context => Err(format!("Git has no certificate for this site, and {UNKNOWN_CONTEXT}")),
+        (None, Some(controller)) => Ok(command(&format!(
+            " --controller-namespace {} --controller-name {}",
+            quoted(&controller.namespace),
+            quoted(&controller.name)
+        ))),
+        (None, None) => Ok(command("").with_note(
+            "unless the controller is kube-system/sealed-secrets-controller, add --controller-namespace and \
+             --controller-name (the Helm chart names it sealed-secrets)",
+        )),
+    }
+}

@@ -1,0 +1,151 @@
+//! Commands for files that SOPS encrypts. Recipients and rules come from the file's own metadata, since `.sops.yaml` may be
+//! missing or say something else.
+
+use regex::Regex;
+use serde_json::Value;
+
+use super::{FIELDS, Request, SECRET_KEY, Steps, quote_path};
+use crate::discovery::SecretSource;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::shell::quoted;
+
+/// The sections of a Secret with values. The first one overrides the second.
+const SECTIONS: [&str; 2] = ["stringData", "data"];
+/// The metadata that `sops encrypt` reproduces from the flags of [`encrypt_command`].
+const REPRODUCIBLE: [&str; 6] = ["age", "pgp", "encrypted_regex", "lastmodified", "mac", "version"];
+
+/// Returns whether SOPS manages a Secret and does not leave its secret key readable.
+pub(super) fn is_encrypted(secret: &Object) -> bool {
+    let mut values = SECTIONS.iter().filter_map(|section| secret.value[section].get(SECRET_KEY));
+    secret.value.get("sops").is_some()
+        && values.all(|value| value.as_str().is_some_and(|text| text.starts_with("ENC[")))
+}
+
+/// Replaces the whole file if nothing is lost that way, because that needs no private key. Otherwise sets each value.
+pub(super) fn update_manifest(
+    request: &Request<'_>,
+    file: &RepoPath,
+    secret: &Object,
+    is_merged: bool,
+) -> Result<Steps, String> {
+    if !is_merged
+        && holds_only_key(&secret.value)
+        && let Some(encrypt) = encrypt_command(file, secret)
+    {
+        let manifest = request.print_manifest(&secret.id.name, secret.id.namespace.as_deref(), "")?;
+        return Ok(Steps::single(format!("{manifest} | {encrypt}")));
+    }
+
+    Ok(set_values(request, file, secret, manifest_format(file)))
+}
+
+pub(super) fn update_env_file(request: &Request<'_>, source: &SecretSource) -> Steps {
+    set_values(request, &source.file, &source.object, Format::Dotenv)
+}
+
+/// Writes a new file with the recipients and rules of the Secret `like`.
+pub(super) fn create(request: &Request<'_>, file: &RepoPath, like: &Object) -> Result<Steps, String> {
+    let encrypt = encrypt_command(file, like)
+        .ok_or_else(|| format!("create the file, and encrypt it like the Secret `{}`", like.id.name))?;
+    let manifest = request.print_manifest(request.secret, request.namespace, "")?;
+    Ok(Steps::single(format!("{manifest} | {encrypt}")))
+}
+
+/// Opens the file in an editor.
+pub(super) fn edit(file: &RepoPath, reason: &str) -> Steps {
+    Steps::single(format!("sops edit {}", quote_path(file))).with_note(&format!("{reason}: enter the key yourself"))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Format {
+    Yaml,
+    Json,
+    Dotenv,
+}
+
+impl Format {
+    fn word(self) -> &'static str {
+        match self {
+            Self::Yaml => "yaml",
+            Self::Json => "json",
+            Self::Dotenv => "dotenv",
+        }
+    }
+}
+
+fn manifest_format(file: &RepoPath) -> Format {
+    if file.name().rsplit('.').next() == Some("json") { Format::Json } else { Format::Yaml }
+}
+
+fn set_values(request: &Request<'_>, file: &RepoPath, secret: &Object, format: Format) -> Steps {
+    let set = format!("sops set --input-type {0} --output-type {0} --value-stdin {1}", format.word(), quote_path(file));
+
+    let mut commands = Vec::new();
+    for field in FIELDS {
+        let section = SECTIONS.into_iter().find(|section| secret.value[section].get(field).is_some());
+        let section = match (section, request.fields().contains(&field)) {
+            (Some(section), true) => section,
+            (None, false) => continue,
+            // The rules of the file may leave a new field unencrypted.
+            (None, true) => return edit(file, &format!("the file has no `{field}`")),
+            (Some(_), false) => return edit(file, &format!("the old `{field}` has to be removed")),
+        };
+
+        let (parent, encode) = match section {
+            _ if format == Format::Dotenv => ("", ""),
+            "data" => (r#"["data"]"#, r" | base64 | tr -d '\n'"),
+            _ => (r#"["stringData"]"#, ""),
+        };
+        let value = request.print_value(field);
+        commands.push(format!(r#"{value}{encode} | sed 's/.*/"&"/' | {set} '{parent}["{field}"]'"#));
+    }
+
+    Steps { commands, note: None }.with_note("needs sops 3.11 and a key that decrypts the file")
+}
+
+/// Returns the command that encrypts the output of `kubectl create secret` like `secret`, if flags can express that.
+fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
+    let metadata = &secret.value["sops"];
+    let is_unset = |value: &Value| value.is_null() || value.as_array().is_some_and(Vec::is_empty);
+    if !metadata.as_object()?.iter().all(|(name, value)| REPRODUCIBLE.contains(&name.as_str()) || is_unset(value)) {
+        return None;
+    }
+
+    // kubectl writes `data`, which a rule for `stringData` alone would leave readable.
+    let rule = metadata["encrypted_regex"].as_str()?;
+    if !Regex::new(rule).ok()?.is_match("data") {
+        return None;
+    }
+
+    let mut recipients = Vec::new();
+    for (kind, field) in [("age", "recipient"), ("pgp", "fp")] {
+        let entries = metadata[kind].as_array().into_iter().flatten();
+        let names: Vec<&str> = entries.map(|entry| entry[field].as_str()).collect::<Option<_>>()?;
+        if !names.is_empty() {
+            recipients.push(format!("--{kind} {}", quoted(&names.join(","))));
+        }
+    }
+
+    (!recipients.is_empty()).then(|| {
+        format!(
+            "sops --config /dev/null encrypt {} --encrypted-regex {} --input-type yaml --output-type {} --output {} /dev/stdin",
+            recipients.join(" "),
+            quoted(rule),
+            manifest_format(file).word(),
+            quote_path(file),
+        )
+    })
+}
+
+/// Returns whether `kubectl create secret` reproduces everything in a manifest but the key.
+fn holds_only_key(secret: &Value) -> bool {
+    let has_only = |value: &Value, allowed: &[&str]| {
+        value.as_object().into_iter().flatten().all(|(name, _)| allowed.contains(&name.as_str()))
+    };
+
+    has_only(secret, &["apiVersion", "kind", "metadata", "type", "data", "stringData", "sops"])
+        && has_only(&secret["metadata"], &["name", "namespace", "creationTimestamp"])
+        && secret.get("type").is_none_or(|kind| kind == "Opaque")
+        && SECTIONS.iter().all(|section| has_only(&secret[section], &FIELDS))
+}

@@ -1,0 +1,63 @@
+//! What changes, a line or two for each change.
+
+use serde_json::Value;
+
+use crate::model::location::shown_url;
+use crate::plan::Change;
+
+/// Returns the lines of one change.
+pub(super) fn lines(change: &Change) -> Vec<String> {
+    match change {
+        Change::AddStorage { name, value, .. } => {
+            vec![format!("storage   + {name}"), format!("          {}", place_of(value))]
+        }
+        Change::RemoveStorage { name } => vec![format!("storage   - {name}")],
+        Change::SetStorageField { storage, field, was, now } => {
+            let field = field.join(".");
+            vec![format!("storage   {storage}: {field} {} → {}", shown(was.as_ref()), shown(Some(now)))]
+        }
+        Change::MoveSchedule { was, now } => {
+            let renamed = if was.name == now.name { String::new() } else { format!(", renamed {}", now.name) };
+            let moved = format!("schedule  {}: {} → {}{renamed}", was.name, was.storage, now.storage);
+            let (before, after) = (retention(&was.value), retention(&now.value));
+            let kept = (before != after).then(|| format!("          retention {before} → {after}"));
+            std::iter::once(moved).chain(kept).collect()
+        }
+        Change::SetPitr { field, was, now } => {
+            vec![format!("pitr      {field} {} → {}", shown(was.as_ref()), shown(Some(now)))]
+        }
+    }
+}
+
+/// Returns where the bytes of a new storage go.
+fn place_of(value: &Value) -> String {
+    let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).unwrap_or("default");
+    if value.get("type").and_then(Value::as_str) == Some("filesystem") {
+        let claim = "/volume/persistentVolumeClaim";
+        let (size, class) = (format!("{claim}/resources/requests/storage"), format!("{claim}/storageClassName"));
+        return format!("a volume of {} for each backup, StorageClass {}", text(&size), text(&class));
+    }
+    format!("s3 {}, bucket {}", shown_url(text("/s3/endpointUrl")), text("/s3/bucket"))
+}
+
+/// Returns a value for people.
+fn shown(value: Option<&Value>) -> String {
+    match value {
+        None => "unset".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(value) => value.to_string(),
+    }
+}
+
+/// Returns the retention of a schedule for people.
+pub(super) fn retention(schedule: &Value) -> String {
+    match (schedule.get("retention"), schedule.get("keep")) {
+        (Some(retention), _) => {
+            let deletes = retention.get("deleteFromStorage").and_then(Value::as_bool) != Some(false);
+            let count = shown(retention.get("count"));
+            if deletes { count } else { format!("{count} (data kept)") }
+        }
+        (None, Some(keep)) => keep.to_string(),
+        (None, None) => "unlimited".to_owned(),
+    }
+}

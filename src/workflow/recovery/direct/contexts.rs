@@ -1,0 +1,37 @@
+//! Checks that no patch can reach another cluster with the same name.
+
+use std::collections::BTreeMap;
+
+use crate::discovery::Root;
+use crate::failure::{Failure, refused};
+use crate::fleet::Fleet;
+use crate::kubernetes::Access;
+use crate::model::cluster::ClusterId;
+use crate::model::shell::quoted;
+
+/// Refuses a cluster whose context could be that of a cluster with the same name.
+///
+/// `planned` has the access to each cluster that the script changes.
+pub(super) fn check_context(
+    fleet: &Fleet,
+    planned: &BTreeMap<&ClusterId, Access>,
+    id: &ClusterId,
+    root: &Root,
+) -> Result<(), Failure> {
+    let context_of =
+        |id| planned.get(id).map_or_else(|| fleet.config().context(id), |access| access.context.as_deref());
+    let context = context_of(id);
+
+    let conflict = fleet.name_clashes(id).find(|other| match context {
+        Some(_) => context_of(other) == context,
+        // The current context is enough for one of them if the script can check the folder of its controller.
+        None => planned.contains_key(other) || root.owner.is_none(),
+    });
+    let Some(other) = conflict else { return Ok(()) };
+
+    let fact = format!(
+        "`{id}` and `{other}` have the same name, so each needs its own context: set `context` for both under `clusters` in \
+         leeward.yaml, or select one"
+    );
+    Err(refused(fact).hint(format!("--cluster {} --context NAME", quoted(&id.to_string()))))
+}

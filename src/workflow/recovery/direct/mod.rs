@@ -1,0 +1,159 @@
+//! The script of `plan --direct`, which makes a change with `kubectl` while the forge or the controller is down.
+//!
+//! leeward only prints the script. It is safe to run as a whole: the steps that belong after the merge are comments.
+
+mod contexts;
+mod kubectl;
+mod parents;
+mod reconciler;
+mod script;
+mod suspension;
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use serde_json::json;
+
+use super::{Recovery, clusters, load_fleet};
+use crate::discovery::{self, Root, SurveyedTree};
+use crate::failure::{Failure, refused};
+use crate::git::Repository;
+use crate::kubernetes::Access;
+use crate::model::cluster::Cluster;
+use crate::model::incident::Stage;
+use crate::model::yaml;
+use crate::plan::ClusterPlan;
+use crate::redact::{Redactor, secret_values};
+use crate::render::patch::patch;
+use crate::workflow::sites::access_for;
+use contexts::check_context;
+use kubectl::Kubectl;
+use parents::Parents;
+use script::{Block, render_script};
+use suspension::Suspender;
+
+/// The inputs of the script besides the plan.
+pub struct DirectOptions<'a> {
+    /// The values of `--context` and `--kubeconfig`.
+    pub access: Access,
+    /// The context of controllers that deploy to another API server.
+    pub controller_context: Option<&'a str>,
+    /// The command that brings the same change into Git.
+    pub propose: String,
+}
+
+impl Recovery {
+    /// Returns the lines of a script that suspends the controllers and changes the clusters as the plan does.
+    ///
+    /// # Errors
+    /// Refuses if a command could reach the wrong API server or show a secret, and if no cluster changes.
+    pub fn direct_script(&self, repository: &Repository, options: &DirectOptions<'_>) -> anyhow::Result<Vec<String>> {
+        self.check_changes_cluster()?;
+
+        let tree = repository.tree(&self.base.commit)?;
+        let paths = tree.walk()?;
+        let surveyed = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let mut roots = surveyed.deployed()?;
+        roots.extend(self.roots.iter().map(|(root, _)| root.clone()));
+
+        let inventory = surveyed.inventory(&roots)?;
+        let fleet = load_fleet(&tree, &self.builder, self.config.clone())?;
+        let suspender = Suspender {
+            parents: Parents::new(&tree, &roots, &inventory),
+            inventory: &inventory,
+            controller_context: options.controller_context,
+            has_application_set: discovery::mentions(&tree, &paths, "ApplicationSet")?,
+        };
+
+        let mut in_base = BTreeMap::new();
+        for (root, built) in &self.roots {
+            in_base.extend(clusters(root, built)?.into_iter().map(|cluster| (cluster.id.clone(), (root, cluster))));
+        }
+
+        let changed = self.plan.clusters.iter().filter(|plan| !plan.effect.is_empty()).map(|plan| &plan.cluster.id);
+        let planned: BTreeMap<_, _> = changed.map(|id| (id, access_for(&self.config, id, &options.access))).collect();
+        let current_context = options.access.current_context();
+        let mut blocks = Vec::new();
+
+        for plan in &self.plan.clusters {
+            let id = &plan.cluster.id;
+            let Some(access) = planned.get(id) else {
+                let notes = vec![format!("{id} is left out: Git already has its change.")];
+                blocks.push(Block { notes, ..Block::default() });
+                continue;
+            };
+
+            let (root, current) = in_base.get(id).with_context(|| format!("`{id}` is not in the base"))?;
+            check_context(&fleet, &planned, id, root)?;
+
+            // The current context may change before the script, or its later steps, are run.
+            let access =
+                Access { context: access.context.clone().or_else(|| current_context.clone()), ..access.clone() };
+            blocks.push(write_block(plan, current, root, &access, &suspender)?);
+        }
+
+        Ok(render_script(&blocks, &options.propose))
+    }
+
+    fn check_changes_cluster(&self) -> Result<(), Failure> {
+        let stage = self.plan.stage;
+        let is_idle = self.plan.clusters.iter().all(|plan| plan.effect.is_empty());
+
+        if stage == Stage::Cleanup || (stage == Stage::Failback && is_idle) {
+            let fact = format!("stage {} changes files, not the cluster", stage.word());
+            return Err(refused(fact).hint("leave out --direct"));
+        }
+
+        if is_idle {
+            let fact = "the base already has this change: to patch a cluster that lacks it, plan on the commit before the merge";
+            return Err(refused(fact).hint("--base REV"));
+        }
+
+        Ok(())
+    }
+}
+
+/// Returns the steps for one cluster. `current` is the cluster as the base has it.
+fn write_block(
+    plan: &ClusterPlan,
+    current: &Cluster,
+    root: &Root,
+    access: &Access,
+    suspender: &Suspender<'_>,
+) -> anyhow::Result<Block> {
+    let site = Kubectl { context: access.context.as_deref(), kubeconfig: access.kubeconfig.as_deref() };
+    let mut object = current.carrier.object.clone();
+    object.namespace = object.namespace.or_else(|| current.id.namespace.clone());
+
+    let mut block = Block { cluster: current.id.to_string(), ..Block::default() };
+    block.notes.push(format!("{}: stop the controller, then patch the cluster if it has the old values.", current.id));
+    if site.context.is_none() {
+        block.notes.push("These commands use the current context. To name one, plan with --context NAME.".to_owned());
+    }
+    if object.namespace.is_none() {
+        block.notes.push("Git names no namespace for this cluster, so that of the context is used.".to_owned());
+    }
+
+    suspender.add_commands(&mut block, root, &object, site)?;
+
+    // The default field manager lets Flux take these fields over after the merge.
+    block.commands.push(site.command("patch", &object, &["--type", "json", "-p", &json_patch(plan, current)?])?);
+    Ok(block)
+}
+
+/// Returns the JSON patch of a cluster, which tests each old value before it replaces it.
+fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
+    let name = current.id.short();
+    let incident = plan.incident.as_ref().ok_or_else(|| refused("the plan was refused"))?;
+    let rendered = patch(incident, &plan.effect, current, &name)?;
+    let steps = yaml::documents(&String::from_utf8_lossy(&rendered))?.pop().unwrap_or_else(|| json!([]));
+    let text = steps.to_string();
+
+    let redactor = Redactor::new(secret_values(&steps).into_iter().chain(secret_values(&plan.desired.value)));
+    if redactor.text(&text) != text {
+        let fact = format!("a value of the change of `{name}` may be a secret, which leeward does not print");
+        return Err(refused(fact).hint("leave out --direct").into());
+    }
+
+    Ok(text)
+}

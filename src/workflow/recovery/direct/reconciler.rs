@@ -1,0 +1,122 @@
+//! A Flux Kustomization or Argo CD Application, and the patches that suspend and resume it.
+
+use serde_json::{Value, json};
+
+use crate::discovery::{Controller, Installation};
+use crate::model::object::{Object, ObjectId};
+
+/// Flux removes fields that the default field managers of `kubectl` wrote, but keeps those of this manager.
+pub(super) const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
+/// Flux does not apply an object whose live state has this annotation with the value `disabled`.
+pub(super) const FLUX_RECONCILE: &str = "kustomize.toolkit.fluxcd.io/reconcile";
+pub(super) const ARGO_SKIP_RECONCILE: &str = "argocd.argoproj.io/skip-reconcile";
+
+/// A Kustomization or Application as it is deployed.
+pub(super) struct Reconciler<'a> {
+    pub controller: Controller,
+    pub object: Object,
+    /// The Kustomization or Application that deploys this one, if it is in the repository.
+    pub parent: Option<&'a Installation>,
+}
+
+impl<'a> Reconciler<'a> {
+    /// Returns the merge patch that suspends reconciliation.
+    pub(super) fn suspend_patch(&self) -> Value {
+        let mut patch = match self.controller {
+            Controller::Flux => json!({"spec": {"suspend": true}}),
+            Controller::ArgoCd => json!({"metadata": {"annotations": {ARGO_SKIP_RECONCILE: "true"}}}),
+        };
+
+        if self.needs_flux_annotation() {
+            patch["metadata"]["annotations"][FLUX_RECONCILE] = "disabled".into();
+        }
+
+        patch
+    }
+
+    /// Returns the merge patch that restores the values of Git, so a suspension that Git declares stays.
+    pub(super) fn resume_patch(&self) -> Value {
+        let declared = self.declared_suspension();
+        let mut patch = match self.controller {
+            Controller::Flux => json!({"spec": {"suspend": declared}}),
+            // Without the refresh, Argo CD may sync the revision that it cached before the merge.
+            Controller::ArgoCd => json!({
+                "metadata": {"annotations": {ARGO_SKIP_RECONCILE: declared, "argocd.argoproj.io/refresh": "hard"}},
+            }),
+        };
+
+        if self.needs_flux_annotation() {
+            patch["metadata"]["annotations"][FLUX_RECONCILE] = self.annotation(FLUX_RECONCILE).clone();
+        }
+
+        patch
+    }
+
+    /// Returns the parent if it has to be suspended too.
+    ///
+    /// A Flux parent obeys [`FLUX_RECONCILE`]. An Argo CD parent keeps fields that it does not set, unless it replaces the
+    /// whole object.
+    pub(super) fn overriding_parent(&self) -> Option<&'a Installation> {
+        let parent = self.parent.filter(|parent| parent.owner.controller == Controller::ArgoCd)?;
+        let options = [
+            &parent.owner.manifest["spec"]["syncPolicy"]["syncOptions"],
+            self.annotation("argocd.argoproj.io/sync-options"),
+        ];
+        let replaces = options.iter().any(|options| options.to_string().contains("Replace=true"));
+        let may_set_field = !self.declared_suspension().is_null() || !parent.owner.transforms.is_empty();
+
+        (replaces || may_set_field).then_some(parent)
+    }
+
+    /// Returns the source of a Flux Kustomization.
+    pub(super) fn flux_source(&self) -> Option<ObjectId> {
+        let namespace = self.object.text("/spec/sourceRef/namespace").or(self.object.id.namespace.as_deref());
+
+        Some(ObjectId {
+            group: "source.toolkit.fluxcd.io".to_owned(),
+            version: "v1".to_owned(),
+            kind: self.object.text("/spec/sourceRef/kind")?.to_owned(),
+            namespace: namespace.map(str::to_owned),
+            name: self.object.text("/spec/sourceRef/name")?.to_owned(),
+        })
+    }
+
+    /// Returns whether a Flux parent might reset the suspension. Such a parent can be in another repository.
+    fn needs_flux_annotation(&self) -> bool {
+        self.controller == Controller::Flux
+            || !self.declared_suspension().is_null()
+            || self.parent.is_some_and(|parent| parent.owner.controller == Controller::Flux)
+    }
+
+    fn declared_suspension(&self) -> &Value {
+        match self.controller {
+            Controller::Flux => &self.object.value["spec"]["suspend"],
+            Controller::ArgoCd => self.annotation(ARGO_SKIP_RECONCILE),
+        }
+    }
+
+    fn annotation(&self, key: &str) -> &Value {
+        &self.object.value["metadata"]["annotations"][key]
+    }
+}
+
+/// A field that names a folder to deploy.
+pub(super) struct SourcePath {
+    /// The field in the syntax of `kubectl wait`.
+    pub field: String,
+    pub path: String,
+}
+
+/// Returns the folders that a Kustomization or Application deploys.
+pub(super) fn source_paths(manifest: &Value) -> Vec<SourcePath> {
+    let spec = &manifest["spec"];
+    let mut sources = crate::discovery::argo_sources(spec);
+    sources.push(("spec".to_owned(), spec));
+
+    sources
+        .into_iter()
+        .filter_map(|(field, source)| {
+            Some(SourcePath { field: format!("{{.{field}.path}}"), path: source["path"].as_str()?.to_owned() })
+        })
+        .collect()
+}

@@ -1,0 +1,148 @@
+//! Decides which controllers to suspend for a cluster, on which API server and in which order.
+
+use std::collections::{BTreeSet, HashSet, VecDeque};
+
+use serde_json::{Value, json};
+
+use super::kubectl::Kubectl;
+use super::parents::Parents;
+use super::reconciler::{ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths};
+use super::script::Block;
+use crate::discovery::{Installation, Inventory, Root};
+use crate::failure::{Failure, refused};
+use crate::model::object::ObjectId;
+
+/// Writes the commands that keep controllers from reverting a patch.
+pub(super) struct Suspender<'a> {
+    pub parents: Parents<'a>,
+    pub inventory: &'a Inventory,
+    /// The context of controllers that deploy to another API server.
+    pub controller_context: Option<&'a str>,
+    pub has_application_set: bool,
+}
+
+/// A reconciler to suspend.
+struct Suspension<'a> {
+    reconciler: Reconciler<'a>,
+    /// Whether it is on another API server than the database.
+    is_remote: bool,
+}
+
+impl<'a> Suspender<'a> {
+    /// Adds the checks and suspensions that have to succeed before `cluster` is patched.
+    pub(super) fn add_commands(
+        &self,
+        block: &mut Block,
+        root: &Root,
+        cluster: &ObjectId,
+        site: Kubectl<'_>,
+    ) -> Result<(), Failure> {
+        let installations = self.inventory.installations(&root.path);
+        let sites: BTreeSet<_> = installations.iter().map(|installation| &installation.site).collect();
+        if sites.len() > 1 || installations.iter().any(|installation| installation.is_template) {
+            let fact = format!("`{}` is deployed to several sites, and the script would change only one", root.path);
+            return Err(refused(fact).hint("leave out --direct"));
+        }
+
+        if installations.is_empty() || installations.iter().any(|installation| installation.is_generated) {
+            return self.add_for_unknown_controller(block, cluster, site);
+        }
+
+        block.commands.push(site.command("get", cluster, &["-o", "name"])?);
+        let mut suspend = Vec::new();
+
+        for Suspension { reconciler, is_remote } in self.find_suspensions(installations)? {
+            let id = &reconciler.object.id;
+            let kubectl = if is_remote { Kubectl { context: Some(self.remote_context(id)?), ..site } } else { site };
+
+            // Two sites often have the same names. The folder that each deploys tells them apart.
+            for source in source_paths(&reconciler.object.value) {
+                // `kubectl wait` cannot compare with an empty value, or with one that contains `=`.
+                if !source.path.is_empty() && !source.path.contains('=') {
+                    let condition = format!("--for=jsonpath={}={}", source.field, source.path);
+                    block.commands.push(kubectl.command("wait", id, &[&condition, "--timeout=0"])?);
+                }
+            }
+
+            suspend.push(merge_patch(kubectl, id, &reconciler.suspend_patch())?);
+            block.resume.push(merge_patch(kubectl, id, &reconciler.resume_patch())?);
+
+            if let Some(source) = reconciler.flux_source() {
+                block.show_revision.push(kubectl.command("get", &source, &[])?);
+            }
+        }
+
+        block.commands.extend(suspend.into_iter().rev());
+        Ok(())
+    }
+
+    /// Returns the owners of a root, followed by the ancestors that would undo their suspension.
+    fn find_suspensions(&self, installations: &'a [Installation]) -> Result<Vec<Suspension<'a>>, Failure> {
+        let mut pending: VecDeque<_> = installations.iter().map(|installation| (installation, false)).collect();
+        let mut visited = HashSet::new();
+        let mut suspensions = Vec::new();
+
+        while let Some((installation, is_child_remote)) = pending.pop_front() {
+            let owner = &installation.owner;
+            if installation.is_generated || (is_child_remote && owner.deploys_remotely()) {
+                let fact = format!("`{}` would undo the suspension, and the script cannot suspend it", owner.object);
+                return Err(refused(fact).hint("leave out --direct"));
+            }
+
+            let reconciler = self.parents.resolve(installation);
+            let is_remote = is_child_remote || owner.deploys_remotely();
+
+            if visited.insert((reconciler.object.id.clone(), is_remote)) {
+                pending.extend(reconciler.overriding_parent().map(|parent| (parent, is_remote)));
+                suspensions.push(Suspension { reconciler, is_remote });
+            }
+        }
+
+        Ok(suspensions)
+    }
+
+    fn remote_context(&self, id: &ObjectId) -> Result<&'a str, Failure> {
+        self.controller_context.ok_or_else(|| {
+            let fact = format!("`{id}` is on another API server than the database, and its context is not known");
+            refused(fact).hint("--controller-context NAME")
+        })
+    }
+
+    /// Protects the cluster object itself from Flux. Argo CD has no such switch, so the user has to suspend it.
+    fn add_for_unknown_controller(
+        &self,
+        block: &mut Block,
+        cluster: &ObjectId,
+        site: Kubectl<'_>,
+    ) -> Result<(), Failure> {
+        block.notes.extend([
+            "Git does not say which controller applies this cluster. The annotation below stops only Flux.".to_owned(),
+            format!("Suspend any other controller first. For Argo CD, set {ARGO_SKIP_RECONCILE}=true"),
+            "as an annotation of the Application, and remove it after the merge.".to_owned(),
+        ]);
+
+        if self.has_application_set {
+            block.notes.extend([
+                "An ApplicationSet removes that annotation unless its spec.preservedFields.annotations lists it."
+                    .to_owned(),
+                "Add it there first, and suspend the controller that deploys the ApplicationSet.".to_owned(),
+                "Then confirm with: export CONTROLLER_SUSPENDED=yes".to_owned(),
+            ]);
+            block.commands.push(CONFIRMATION.to_owned());
+        } else {
+            block.commands.push(REMINDER.to_owned());
+        }
+
+        let annotate = |value: Value| json!({"metadata": {"annotations": {FLUX_RECONCILE: value}}});
+        block.commands.push(merge_patch(site, cluster, &annotate("disabled".into()))?);
+        block.resume.push(merge_patch(site, cluster, &annotate(Value::Null))?);
+        Ok(())
+    }
+}
+
+const CONFIRMATION: &str = r#"{ test "${CONTROLLER_SUSPENDED-}" = yes || { echo 'Suspend the Application first: see the comments in this script.' >&2; false; }; }"#;
+const REMINDER: &str = "echo 'Unknown controller: unless it is Flux, it can revert this change.' >&2";
+
+fn merge_patch(kubectl: Kubectl<'_>, id: &ObjectId, patch: &Value) -> Result<String, Failure> {
+    kubectl.command("patch", id, &[FIELD_MANAGER, "--type", "merge", "-p", &patch.to_string()])
+}

@@ -1,0 +1,58 @@
+//! Reads a root that stopped building because its manifests were edited below a merged overlay.
+
+use super::base::{BaseState, Changes, ReadRoot, clusters, patched};
+use crate::builder::Extent;
+use crate::discovery::Root;
+use crate::model::cluster::Cluster;
+use crate::model::incident::Stage;
+use crate::render::rebase::rebase_patch;
+
+impl BaseState<'_> {
+    /// Reads the root as the requested stage needs it. `removal` takes all overlays out of the root.
+    ///
+    /// Stage protect starts again from the manifests. Later stages continue from the effect of the overlay.
+    pub(super) fn read_stale_root(&self, root: &Root, removal: &Changes) -> Option<ReadRoot> {
+        let read = |changes: &Changes| ReadRoot::of(&patched(self.files, changes), self.builder, root.clone()).ok();
+        let stage = self.request.incident.stage;
+        if stage == Stage::Protect {
+            return read(removal);
+        }
+
+        let built =
+            self.builder.build(&patched(self.files, removal), &root.path, root.restrictor, Extent::Whole).ok()?;
+        let clusters = clusters(root, &built.applied(root)).ok()?;
+        if let Some(rebased) = self.rebase_overlays(&clusters).and_then(|changes| read(&changes)) {
+            return Some(rebased);
+        }
+
+        // Without the effect of the overlay, failback would drop the new storages, and cleanup would return to the failed
+        // one.
+        if clusters.iter().any(|cluster| self.needs_overlay(cluster)) {
+            return None;
+        }
+        read(removal)
+    }
+
+    /// Returns the patches fitted to the clusters, which are built without them. Overlays that may build on each other
+    /// are left as they are.
+    fn rebase_overlays(&self, clusters: &[Cluster]) -> Option<Changes> {
+        let mut changes = Changes::new();
+        for cluster in clusters {
+            let [overlay] = self.incidents_of(&cluster.id)[..] else { continue };
+            let file = overlay.folder.join("backup-patch.yaml").ok()?;
+            let patch = rebase_patch(&self.files.read(file.as_str()).ok()?, &overlay.incident, cluster)?;
+            changes.insert(file, Some(patch));
+        }
+        Some(changes)
+    }
+
+    /// Returns whether a cluster, built without its overlays, writes to a storage that one of them left.
+    fn needs_overlay(&self, cluster: &Cluster) -> bool {
+        // A first resume refuses by itself, and suggests rendering stage protect again.
+        let is_resume = self.request.incident.stage == Stage::Resume;
+        let incidents = self.incidents_of(&cluster.id).into_iter().map(|overlay| &overlay.incident);
+        let mut incidents = incidents.filter(|incident| !(is_resume && incident.stage == Stage::Protect));
+        incidents
+            .any(|incident| incident.has_moved() && incident.from.storages.iter().any(|name| cluster.backup.uses(name)))
+    }
+}

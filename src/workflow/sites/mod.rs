@@ -1,0 +1,46 @@
+//! Finds the API server that runs a cluster of the repository. [`Fleet`] has the rules; this module does the reads.
+
+mod observe;
+
+use crate::failure::Failure;
+use crate::fleet::{Fleet, Mismatch, ServerFacts};
+use crate::kubernetes::{Access, Cluster as KubeClient, How, Wanted};
+use crate::model::cluster::ClusterId;
+use crate::model::config::Config;
+use crate::model::observed::ClusterState;
+pub use observe::{Observation, Observations, Unobserved, observe};
+
+/// Returns the access to a cluster's API server: its configured context, or else the one that the flags select.
+pub fn access_for(config: &Config, id: &ClusterId, flags: &Access) -> Access {
+    let context = config.context(id).map(str::to_owned).or_else(|| flags.context.clone());
+    Access { context, ..flags.clone() }
+}
+
+/// Returns the access for a command that works on one cluster.
+///
+/// # Errors
+/// Refuses a `--context` that contradicts `leeward.yaml`.
+pub fn access_for_single(fleet: &Fleet, id: &ClusterId, flags: &Access) -> Result<Access, Failure> {
+    if let Some(context) = &flags.context {
+        let checked = fleet.check_context(id, Some(context));
+        checked.map_err(|mismatch| mismatch.to_failure(id, &format!("context `{context}`")))?;
+    }
+
+    Ok(access_for(fleet.config(), id, flags))
+}
+
+/// Checks that `live`, which was read through `client`, is the cluster `id` and not one with the same name.
+pub fn check_identity(fleet: &Fleet, id: &ClusterId, client: &KubeClient, live: &ClusterState) -> Result<(), Mismatch> {
+    let wanted: Vec<Wanted> =
+        fleet.controller_objects(id).into_iter().map(|id| Wanted { id, how: How::Whole }).collect();
+    let controllers = client.read(&wanted);
+
+    fleet.check_identity(id, ServerFacts { context: client.context(), cluster: live, controllers: &controllers })
+}
+
+/// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own reads then report.
+pub fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
+    let wanted = observe::wanted_cluster(namespace, name);
+    let (_, reading) = client.read(&[wanted]).pop_first()?;
+    reading.found().map(ClusterState::read)
+}

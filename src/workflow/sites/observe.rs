@@ -1,0 +1,159 @@
+//! Reads clusters and their Backups, each from its own API server. A cluster that was not read is unknown, not empty.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{access_for, check_identity};
+use crate::failure::{Failure, outside, refused};
+use crate::fleet::{Fleet, context_hint};
+use crate::kubernetes::{Access, Cluster as KubeClient, How, Listed, Listing, Wanted};
+use crate::model::cluster::ClusterId;
+use crate::model::live::{Reading, Trouble};
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::observed::{BackupObject, ClusterState};
+
+/// The result of [`observe`].
+#[derive(Default)]
+pub struct Observations {
+    /// A description of each API server that was asked.
+    pub servers: Vec<String>,
+    /// One entry for each requested cluster.
+    pub clusters: BTreeMap<ClusterId, Observation>,
+}
+
+/// The live state of one cluster.
+pub struct Observation {
+    /// The cluster object, if it was found and identified.
+    pub state: Result<ClusterState, Unobserved>,
+    /// The Backups of this cluster. The list is known to be complete only if `state` is `Ok`.
+    pub backups: Result<Vec<BackupObject>, Unobserved>,
+}
+
+/// The reason why a part of a cluster is unknown.
+#[derive(Debug, Clone)]
+pub struct Unobserved {
+    pub failure: Failure,
+    /// Whether a request failed on an API server that the flags select. Other sites never fail a command.
+    pub is_fatal: bool,
+    /// Whether the API server runs another cluster with the same name.
+    pub is_other_site: bool,
+}
+
+impl From<Failure> for Unobserved {
+    fn from(failure: Failure) -> Self {
+        Self { failure, is_fatal: false, is_other_site: false }
+    }
+}
+
+impl Observation {
+    fn unknown(reason: impl Into<Unobserved>) -> Self {
+        let reason = reason.into();
+        Self { state: Err(reason.clone()), backups: Err(reason) }
+    }
+}
+
+/// Reads the given clusters, with one connection for each context.
+///
+/// # Errors
+/// Refuses a kubeconfig or context that the flags name and that cannot be used.
+pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyhow::Result<Observations> {
+    let mut by_context: BTreeMap<Option<String>, Vec<&ClusterId>> = BTreeMap::new();
+    for id in ids {
+        by_context.entry(access_for(fleet.config(), id, flags).context).or_default().push(id);
+    }
+    // A mistake in the flags is reported even if no cluster depends on them.
+    if flags.context.is_some() || (ids.is_empty() && flags.is_named()) {
+        by_context.entry(flags.context.clone()).or_default();
+    }
+
+    let mut observations = Observations::default();
+    for (context, ids) in by_context {
+        let is_selected = flags.is_named() && flags.context == context;
+        // `--kubeconfig` alone has to cover every configured context, but their API servers may be down.
+        let must_be_valid = is_selected || (flags.is_named() && flags.context.is_none());
+        match KubeClient::connect(&Access { context, ..flags.clone() }) {
+            Ok(client) => {
+                observations.servers.extend((!ids.is_empty() || is_selected).then(|| client.describe()));
+                observations.clusters.extend(Site { fleet, client, is_selected }.read(&ids));
+            }
+            Err(error) if must_be_valid => return Err(error),
+            Err(error) => {
+                let failure = refused(format!("{error:#}")).hint("--kubeconfig FILE");
+                let unknown = ids.into_iter().map(|id| (id.clone(), Observation::unknown(failure.clone())));
+                observations.clusters.extend(unknown);
+            }
+        }
+    }
+
+    Ok(observations)
+}
+
+pub(super) fn wanted_cluster(namespace: &str, name: &str) -> Wanted {
+    Wanted { id: ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (namespace, name)), how: How::Whole }
+}
+
+/// One API server.
+struct Site<'a> {
+    fleet: &'a Fleet,
+    client: KubeClient,
+    /// Whether the flags select this server.
+    is_selected: bool,
+}
+
+impl Site<'_> {
+    fn read(&self, ids: &[&ClusterId]) -> Vec<(ClusterId, Observation)> {
+        let names: BTreeSet<(&str, &str)> =
+            ids.iter().filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str()))).collect();
+        let namespaces: BTreeSet<&str> = names.iter().map(|(namespace, _)| *namespace).collect();
+        let wanted: Vec<Wanted> = names.iter().map(|(namespace, name)| wanted_cluster(namespace, name)).collect();
+        let listings: Vec<Listing> =
+            namespaces.iter().map(|namespace| Listing::within((PXC_GROUP, "v1", BACKUP_KIND), namespace)).collect();
+
+        let (readings, lists) = self.client.read_and_list(&wanted, &listings);
+        let lists: BTreeMap<&str, Listed> = namespaces.into_iter().zip(lists).collect();
+
+        let observe_one = |id: &ClusterId| {
+            let Some(namespace) = id.namespace.as_deref() else {
+                let fact = format!("Git does not say which namespace `{}` is in", id.name);
+                return Observation::unknown(refused(fact).hint("`metadata.namespace` in Git"));
+            };
+            self.interpret(id, &readings[&wanted_cluster(namespace, &id.name).id], &lists[namespace])
+        };
+        ids.iter().map(|&id| (id.clone(), observe_one(id))).collect()
+    }
+
+    fn interpret(&self, id: &ClusterId, reading: &Reading, listed: &Listed) -> Observation {
+        let server = self.client.describe();
+        let state = match reading {
+            Reading::Found(object) => Ok(ClusterState::read(object)),
+            Reading::Unread(error) => Err(self.request_failed(error)),
+            Reading::Absent(_) => {
+                let failure = refused(format!("`{}` is not in {server}", id.short())).hint(context_hint(id));
+                Err(failure.into())
+            }
+        };
+
+        if let Ok(live) = &state
+            && let Err(mismatch) = check_identity(self.fleet, id, &self.client, live)
+        {
+            let failure = mismatch.to_failure(id, &server);
+            return Observation::unknown(Unobserved { is_other_site: mismatch.is_certain(), ..failure.into() });
+        }
+
+        let backups = match (&state, listed) {
+            (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
+            (_, Err(error)) => Err(self.request_failed(error)),
+            (_, Ok(objects)) => {
+                let version = state.as_ref().map(|live| live.cr_version.as_str()).unwrap_or_default();
+                let all = BackupObject::read_all(objects, version);
+                Ok(all.into_iter().filter(|backup| backup.cluster == id.name).collect())
+            }
+        };
+
+        Observation { state, backups }
+    }
+
+    fn request_failed(&self, error: &Trouble) -> Unobserved {
+        let failure = Failure { hint: error.hint.clone(), ..outside(&error.fact) };
+        Unobserved { is_fatal: self.is_selected, ..failure.into() }
+    }
+}

@@ -1,0 +1,3 @@
+//! Tests of `leeward backups`.
+
+mod inventory;

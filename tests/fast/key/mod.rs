@@ -1,0 +1,4 @@
+//! Tests of `leeward key`.
+
+mod create;
+mod expiry;

@@ -1,0 +1,117 @@
+//! Repositories in which clusters are deployed several times, or by something that leeward cannot change.
+
+mod controllers;
+mod helm;
+mod left_behind;
+mod shared_folder;
+
+use serde_json::{Value, json};
+
+use crate::support::repo::{Run, World, build};
+
+const OLD: &str = "https://old.example";
+const HEALTHY: &str = "https://healthy.example";
+const FAILOVER: &str =
+    "--storage old --to new --endpoint https://new.example --bucket rescue --region us-east-1 --credentials-secret new";
+
+/// Returns backup settings with a schedule and point-in-time recovery on one endpoint.
+fn backup(endpoint: &str, bucket: &str) -> Value {
+    json!({
+        "storages": {"old": storage(endpoint, bucket), "logs": storage(endpoint, &format!("{bucket}/logs"))},
+        "schedule": [{"name": "nightly", "schedule": "0 1 * * *", "keep": 3, "storageName": "old"}],
+        "pitr": {"enabled": true, "storageName": "logs"},
+    })
+}
+
+fn storage(endpoint: &str, bucket: &str) -> Value {
+    json!({"type": "s3", "s3": {"endpointUrl": endpoint, "bucket": bucket, "region": "us-east-1", "credentialsSecret": "keys"}})
+}
+
+fn object(api_version: &str, kind: &str, name: &str, spec: &Value) -> Value {
+    json!({"apiVersion": api_version, "kind": kind, "metadata": {"name": name, "namespace": "db"}, "spec": spec})
+}
+
+fn cluster(name: &str, backup: &Value) -> Value {
+    object("pxc.percona.com/v1", "PerconaXtraDBCluster", name, &json!({"crVersion": "1.19.0", "backup": backup}))
+}
+
+fn flux(name: &str, path: &str, mut spec: Value) -> Value {
+    spec["path"] = json!(path);
+    spec["sourceRef"] = json!({"kind": "GitRepository", "name": "flux-system"});
+    object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", name, &spec)
+}
+
+fn site_variable(site: &str) -> Value {
+    json!({"postBuild": {"substitute": {"site": site}}})
+}
+
+fn application(name: &str, source: &Value, server: &str) -> Value {
+    let spec = json!({"source": source, "destination": {"server": server, "namespace": "db"}, "syncPolicy": {"automated": {}}});
+    object("argoproj.io/v1alpha1", "Application", name, &spec)
+}
+
+fn application_set(generator: &Value, template: &Value) -> Value {
+    object("argoproj.io/v1alpha1", "ApplicationSet", "all", &json!({"generators": [generator], "template": template}))
+}
+
+/// Returns an entry of `patches` that sets one field of the objects with a name.
+fn patch(name: &str, path: &str, value: &Value) -> Value {
+    json!({"target": {"name": name}, "patch": json!([{"op": "add", "path": path, "value": value}]).to_string()})
+}
+
+fn write(world: &World, path: &str, value: &Value) {
+    world.write(path, &serde_yaml::to_string(value).unwrap());
+}
+
+/// Writes a kustomization that has one object, in `object.yaml`.
+fn write_root(world: &World, folder: &str, object: &Value) {
+    write(world, &format!("{folder}/object.yaml"), object);
+    world.write(&format!("{folder}/kustomization.yaml"), "resources:\n- object.yaml\n");
+}
+
+/// Returns a repository with the cluster `db/orders` in the root `orders`.
+fn repository(bucket: &str) -> World {
+    let world = World::empty();
+    write_root(&world, "orders", &cluster("orders", &backup(OLD, bucket)));
+    world
+}
+
+/// Commits the work tree and runs leeward with its default output.
+fn run(world: &World, arguments: &str) -> Run {
+    world.commit("Update");
+    world.run(&["env", "-u", "LEEWARD_DETAILS"], &arguments.split_whitespace().collect::<Vec<_>>(), &[])
+}
+
+fn plan(world: &World) -> Run {
+    run(world, &format!("plan {FAILOVER}"))
+}
+
+/// Proposes a stage of the incident `old-1122` and merges it.
+fn merge_stage(world: &World, stage: &str, flags: &str) {
+    assert_output(&run(world, &format!("propose --stage {stage} {flags}")), 0, &[]);
+    world.git(&["merge", "-q", &format!("leeward/old-1122/{stage}")]);
+}
+
+/// Returns the backup settings that the `kustomize` program builds for a folder with one cluster.
+fn built_backup(world: &World, folder: &str) -> Value {
+    serde_yaml::from_str::<Value>(&build(&world.repo().join(folder))).unwrap()["spec"]["backup"].take()
+}
+
+/// Returns both streams without line wrapping.
+fn output(run: &Run) -> String {
+    run.stdout.split_whitespace().chain(run.stderr.split_whitespace()).collect::<Vec<_>>().join(" ")
+}
+
+#[track_caller]
+fn assert_output(run: &Run, code: i32, expected: &[&str]) {
+    let output = output(run);
+    assert_eq!(run.code, code, "{output}");
+    for text in expected {
+        assert!(output.contains(text), "missing {text:?} in: {output}");
+    }
+}
+
+#[track_caller]
+fn assert_succeeds_without(run: &Run, unexpected: &str) {
+    assert!(run.code == 0 && !output(run).contains(unexpected), "{}", output(run));
+}

@@ -1,0 +1,13 @@
+//! Tests of `leeward plan`.
+
+mod bad_repository;
+mod bad_targets;
+mod bad_yaml;
+mod direct;
+mod discovery;
+mod fleet;
+mod layout;
+mod plain_folders;
+mod selection;
+mod spelled;
+mod whose_root;

@@ -1,0 +1,4 @@
+//! Tests of `leeward preview`.
+
+mod from_files;
+mod variables;

@@ -1,0 +1,91 @@
+//! `preview` of changes whose Flux variables cannot be substituted.
+
+use serde_json::{Value, json};
+
+use crate::support::repo::{Run, World};
+
+fn config_map(data: &Value) -> Value {
+    json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "app", "namespace": "shop"}, "data": data})
+}
+
+/// Creates a repository whose branch `change` replaces one manifest with another.
+fn create_change(post_build: &Value, before: &Value, after: &Value) -> World {
+    let kustomization = json!({
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "metadata": {"name": "shop", "namespace": "flux-system"},
+        "spec": {"path": "./shop", "sourceRef": {"kind": "GitRepository", "name": "fleet"}, "postBuild": post_build},
+    });
+    let world = World::empty();
+    world.write("flux/shop.yaml", &kustomization.to_string());
+    world.write("shop/kustomization.yaml", "resources: [app.yaml]\n");
+    world.write("shop/app.yaml", &before.to_string());
+    world.commit("before");
+
+    world.git(&["switch", "-qc", "change"]);
+    world.write("shop/app.yaml", &after.to_string());
+    world.commit("after");
+    world.git(&["switch", "-q", "main"]);
+
+    let mut live = before.clone();
+    live["metadata"]["labels"] =
+        json!({"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+    let list = json!({"apiVersion": "v1", "kind": "List", "items": [kustomization, live]});
+    world.write("../live.yaml", &list.to_string());
+
+    world
+}
+
+fn preview(world: &World, format: &str) -> Run {
+    let args = ["preview", "--head", "change", "--live", "../live.yaml", "--format", format];
+    world.leeward_with(&args, &[("LEEWARD_DETAILS", "0")])
+}
+
+#[test]
+fn a_build_that_may_fail_is_reported_in_every_format() {
+    let inline = json!({"substitute": {"N": "1"}});
+    let external = json!({"substituteFrom": [{"kind": "ConfigMap", "name": "variables"}]});
+    let misnamed = json!({"substitute": {"N": "1", "site-name": "eu"}});
+
+    for (post_build, data, finding) in [
+        (&inline, json!({"tag": "v${UNSET}"}), "variable-unset"),
+        (&inline, json!({"tag": "v1", "${UNSET}": "x"}), "variable-unset"),
+        (&inline, json!({"tag": "v${N"}), "variable-unknown"),
+        (&inline, json!({"tag": "v${UNSET/a/b}"}), "variable-unknown"),
+        (&external, json!({"tag": "v${UNSET}"}), "variable-unknown"),
+        (&misnamed, json!({"tag": "v${N}"}), "variable-invalid"),
+    ] {
+        let world = create_change(post_build, &config_map(&json!({"tag": "v1"})), &config_map(&data));
+
+        for format in ["text", "markdown", "json"] {
+            let run = preview(&world, format);
+            assert_eq!(run.code, 1, "{data}: {run:?}");
+            assert!(run.stdout.contains(finding) && !run.stdout.contains("changes nothing"), "{data}: {run:?}");
+
+            let expects_headline = format != "json" && finding != "variable-unknown";
+            assert_eq!(run.stdout.contains("Flux would refuse to build"), expects_headline, "{data}: {run:?}");
+        }
+    }
+}
+
+#[test]
+fn a_variable_that_resolves_to_the_live_value_changes_nothing() {
+    let before = config_map(&json!({"tag": "v1"}));
+
+    for tag in ["v${N}", "v${UNSET:=1}"] {
+        let world = create_change(&json!({"substitute": {"N": "1"}}), &before, &config_map(&json!({"tag": tag})));
+        let run = preview(&world, "text");
+        assert!(run.code == 0 && run.stdout.starts_with("Merging changes nothing"), "{run:?}");
+    }
+}
+
+#[test]
+fn an_unset_variable_in_a_secret_is_reported_without_its_name() {
+    let secret = |password: &str| {
+        let metadata = json!({"name": "app", "namespace": "shop"});
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"login": password}})
+    };
+    let world = create_change(&json!({"substitute": {"N": "1"}}), &secret("first-one"), &secret("open${sesame}"));
+
+    let run = preview(&world, "json");
+    assert!(run.stdout.contains("variable-unset") && !run.stdout.contains("sesame"), "{run:?}");
+}

@@ -1,0 +1,313 @@
+//! Facts from one API server never count for a cluster with the same name on another.
+
+use serde_json::{Value, json};
+
+use crate::support::kube_api::Api;
+use crate::support::repo::{Run, World};
+use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
+
+struct TwoSites {
+    world: World,
+    eu: Api,
+    us: Api,
+}
+
+impl TwoSites {
+    fn new(contexts: &str) -> Self {
+        let world = World::empty();
+        for (path, text) in files(contexts) {
+            world.write(&path, &text);
+        }
+        world.commit("Add two sites");
+
+        let eu = Api::start(Vec::new());
+        let us = Api::start(Vec::new());
+        std::fs::write(world.top().join("kubeconfig"), merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()])).unwrap();
+
+        let sites = Self { world, eu, us };
+        sites.deploy();
+        sites
+    }
+
+    fn after_failover(contexts: &str) -> Self {
+        let sites = Self::new(contexts);
+        sites.merge("protect", "--storage old");
+        sites
+    }
+
+    fn after_resume(contexts: &str) -> Self {
+        let sites = Self::after_failover(contexts);
+        for site in SITES {
+            sites.merge("resume", &format!("--cluster {site}:shop/db --confirmed-backup new"));
+        }
+        sites
+    }
+
+    #[track_caller]
+    fn run(&self, code: i32, line: &str) -> Run {
+        let words: Vec<&str> = line.split_whitespace().collect();
+        let run = self.world.leeward_with(&words, &[("KUBECONFIG", "../kubeconfig")]);
+        assert_eq!(run.code, code, "{line}: {run:?}");
+        run
+    }
+
+    #[track_caller]
+    fn json(&self, code: i32, line: &str) -> Value {
+        serde_json::from_str(&self.run(code, &format!("{line} --format json")).stdout).unwrap()
+    }
+
+    #[track_caller]
+    fn merge(&self, stage: &str, flags: &str) -> Run {
+        let run = self.run(0, &format!("propose --incident outage --stage {stage} {flags}"));
+        let branch = format!("leeward/outage/{stage}");
+        self.world.git(&["merge", "-q", "--ff-only", &branch]);
+        self.world.git(&["branch", "-qd", &branch]);
+        self.deploy();
+        run
+    }
+
+    fn cluster(&self, site: &str) -> Value {
+        serde_yaml::from_str(&self.run(0, &format!("build {site}")).stdout).unwrap()
+    }
+
+    fn deploy(&self) {
+        self.eu.put(self.cluster("eu"));
+        self.us.put(self.cluster("us"));
+    }
+
+    fn backup(&self, site: &str, storage: &str) -> Value {
+        let mut backup = succeeded_backup(&self.cluster(site), storage);
+        backup["metadata"]["creationTimestamp"] = json!("2026-11-22T10:00:30Z");
+        backup
+    }
+
+    fn sites_with_old_storage(&self) -> Vec<&str> {
+        SITES.into_iter().filter(|site| self.cluster(site)["spec"]["backup"]["storages"]["old"].is_object()).collect()
+    }
+}
+
+#[test]
+fn cleanup_keeps_the_storage_of_a_site_that_was_not_read() {
+    let sites = TwoSites::after_resume("");
+
+    let plan = sites.json(0, "plan --stage cleanup --context eu");
+    assert!(plan["next"].as_str().unwrap().contains("--context eu"), "{plan}");
+
+    let run = sites.merge("cleanup", "--context eu");
+    assert!(run.stdout.contains("backups-not-read"), "{run:?}");
+    assert_eq!(sites.sites_with_old_storage(), ["us"]);
+}
+
+#[test]
+fn naming_one_root_does_not_hide_the_other_site() {
+    let sites = TwoSites::after_resume("");
+
+    sites.merge("cleanup", "--cluster us:shop/db --context eu");
+
+    assert_eq!(sites.sites_with_old_storage(), SITES);
+}
+
+#[test]
+fn cleanup_does_not_trust_an_empty_list_from_a_server_without_the_cluster() {
+    let sites = TwoSites::after_resume(CONTEXTS);
+    sites.us.play(|_, objects| objects.clear());
+
+    sites.merge("cleanup", "");
+
+    assert_eq!(sites.sites_with_old_storage(), ["us"]);
+}
+
+#[test]
+fn cleanup_keeps_the_storage_while_the_live_cluster_still_writes_there() {
+    let sites = TwoSites::after_resume(CONTEXTS);
+    sites.us.put(sites.cluster("base"));
+
+    sites.merge("cleanup", "");
+
+    assert_eq!(sites.sites_with_old_storage(), ["us"]);
+}
+
+#[test]
+fn cleanup_reads_each_cluster_in_its_configured_context() {
+    let sites = TwoSites::after_resume(CONTEXTS);
+    sites.eu.put(sites.backup("eu", "old"));
+
+    sites.merge("cleanup", "--context eu");
+
+    assert_eq!(sites.sites_with_old_storage(), ["eu"]);
+}
+
+#[test]
+fn a_site_that_cannot_be_read_does_not_block_the_other() {
+    let sites = TwoSites::after_resume(&CONTEXTS.replace("context: us", "context: missing"));
+
+    sites.merge("cleanup", "--context eu");
+
+    assert_eq!(sites.sites_with_old_storage(), ["us"]);
+}
+
+#[test]
+fn a_backup_on_an_identical_storage_proves_only_its_own_site() {
+    for contexts in ["", CONTEXTS] {
+        let sites = TwoSites::after_resume(contexts);
+        sites.eu.put(sites.backup("eu", "old"));
+
+        sites.run(0, "plan --stage failback --cluster eu:shop/db --context eu");
+        let refused = sites.run(3, "plan --stage failback --cluster us:shop/db --context eu");
+
+        assert!(refused.stderr.contains("unconfirmed"), "{refused:?}");
+    }
+}
+
+#[test]
+fn status_shows_backups_only_for_their_own_site() {
+    for contexts in ["", CONTEXTS] {
+        let sites = TwoSites::after_failover(contexts);
+        sites.eu.put(sites.backup("eu", "old"));
+
+        let status = sites.json(0, "status --context eu");
+
+        let [eu, us] = [0, 1].map(|index| &status["incidents"][index]);
+        assert_eq!(eu["live"]["backups"][0]["name"], "old");
+        assert_eq!(us["live"]["backups"], json!([]));
+        assert_eq!(us["live"]["state"].is_null(), contexts.is_empty());
+        assert!(!us["next"].as_str().unwrap().contains("--context eu"), "{us}");
+    }
+}
+
+#[test]
+fn commands_for_one_cluster_refuse_the_context_of_another() {
+    for contexts in ["", CONTEXTS] {
+        let sites = TwoSites::after_failover(contexts);
+
+        for command in ["verify --test-backup --timeout 0", "backups", "diagnose --no-probe"] {
+            let run = sites.run(3, &format!("{command} --cluster us:shop/db --context eu"));
+            assert!(run.stderr.contains("`us:shop/db`"), "{run:?}");
+        }
+
+        assert_eq!(sites.eu.writes(), Vec::<String>::new());
+    }
+}
+
+#[test]
+fn a_configured_context_replaces_the_current_one() {
+    let sites = TwoSites::after_failover(CONTEXTS);
+
+    for (code, command) in [
+        (0, "backups --cluster us:shop/db"),
+        (1, "verify --timeout 0 --cluster us:shop/db"),
+        (1, "verify --timeout 0 --context us"),
+    ] {
+        let report = sites.json(code, command);
+        assert!(report["live"].as_str().unwrap().starts_with("context `us`"), "{report}");
+    }
+
+    assert!(sites.run(0, "backups --cluster us:shop/db --copy-to new").stdout.contains("--context=us"));
+    sites.run(3, "backups --cluster usa:shop/db");
+    assert_eq!(sites.eu.asked(), Vec::<String>::new());
+}
+
+#[test]
+fn preview_compares_each_root_with_its_own_site() {
+    let sites = TwoSites::new(CONTEXTS);
+    sites.run(0, "propose --incident outage --storage old");
+
+    let one = sites.json(1, "preview --head leeward/outage/protect --context eu");
+    assert_eq!(one["roots"].as_array().unwrap().len(), 1);
+    assert!(one["findings"].to_string().contains("root-elsewhere"), "{one}");
+
+    let both = sites.json(1, "preview --head leeward/outage/protect");
+    assert_eq!(both["roots"].as_array().unwrap().len(), 2);
+    assert!(sites.us.was_asked("perconaxtradbclusters/db"));
+}
+
+#[test]
+fn read_only_commands_warn_if_the_site_is_ambiguous() {
+    let sites = TwoSites::new("");
+    sites.run(0, "propose --incident outage --storage old");
+
+    let preview = sites.json(1, "preview --head leeward/outage/protect --context eu");
+
+    assert!(preview["findings"].to_string().contains("site-ambiguous"), "{preview}");
+
+    let backups = sites.run(0, "backups --cluster us:shop/db --context eu");
+    assert!(backups.stderr.contains("cannot tell whether"), "{backups:?}");
+}
+
+#[test]
+fn the_flux_kustomization_identifies_clusters_with_identical_storages() {
+    let sites = TwoSites::new("");
+    let kustomization = |site: &str| {
+        json!({
+            "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+            "metadata": {"name": "apps", "namespace": "flux-system"},
+            "spec": {"path": site, "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
+        })
+    };
+    for site in SITES {
+        sites.world.write(&format!("flux/{site}.yaml"), &serde_yaml::to_string(&kustomization(site)).unwrap());
+    }
+    sites.world.commit("Deploy with Flux");
+    sites.eu.put(kustomization("eu"));
+
+    sites.run(0, "backups --cluster eu:shop/db --context eu");
+    sites.run(3, "backups --cluster us:shop/db --context eu");
+
+    // A site still counts if its controller is configured in another repository.
+    sites.world.git(&["rm", "-q", "flux/eu.yaml"]);
+    sites.world.commit("Move one Kustomization elsewhere");
+    sites.run(3, "backups --cluster us:shop/db --context eu");
+}
+
+#[test]
+fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
+    let sites = TwoSites::new("");
+    sites.world.git(&["rm", "-rq", "us"]);
+    sites.world.replace("base/db.yaml", ", namespace: shop", "");
+    sites.world.commit("Leave the namespace to the controller");
+
+    assert!(sites.run(0, "").stdout.contains("--cluster -/db"));
+    sites.run(0, "plan --storage old --cluster -/db");
+    // The lookup is by name in all namespaces, which the fake API server answers with an empty list.
+    sites.run(3, "backups --cluster -/db");
+    assert!(sites.eu.was_asked("/v1/perconaxtradbclusters"));
+}
+
+#[test]
+fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
+    let sites = TwoSites::after_failover("");
+    let plan = ["plan", "--stage", "resume", "--cluster", "eu:shop/db", "--confirmed-backup", "new"];
+
+    let run = sites.world.leeward_with(&plan, &[("LEEWARD_CONTEXT", "missing")]);
+
+    assert_eq!(run.code, 0, "{run:?}");
+}
+
+#[test]
+fn status_works_with_an_invalid_config() {
+    let sites = TwoSites::after_failover("");
+    sites.world.replace("leeward.yaml", "targets:", "tragets:");
+    sites.world.commit("Mistype a field");
+
+    assert!(sites.run(0, "status --context eu").stdout.contains("context-ignored"));
+}
+
+#[test]
+fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
+    let sites = TwoSites::after_resume(CONTEXTS);
+    sites.us.down(true);
+
+    assert!(sites.run(4, "plan --stage cleanup --context us").stderr.contains("`us:shop/db`"));
+    sites.merge("cleanup", "--kubeconfig ../kubeconfig");
+
+    assert_eq!(sites.sites_with_old_storage(), ["us"]);
+}
+
+#[test]
+fn plan_warns_about_a_context_for_a_mistyped_cluster() {
+    for (contexts, warnings) in [(CONTEXTS.to_owned(), 0), (CONTEXTS.replace("'us:", "'usa:"), 1)] {
+        let run = TwoSites::new(&contexts).run(0, "plan --storage old");
+
+        assert_eq!(run.stdout.matches("context-ignored").count(), warnings, "{run:?}");
+    }
+}

@@ -1,0 +1,3 @@
+//! Tests of `leeward withdraw`.
+
+mod branches;

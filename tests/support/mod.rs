@@ -1,0 +1,17 @@
+//! Test repositories, fake servers and assertions that all test binaries share.
+
+#![allow(dead_code, reason = "each test binary uses a part of this module")]
+
+pub(crate) mod action;
+pub(crate) mod fields;
+pub(crate) mod git;
+pub(crate) mod kube_api;
+pub(crate) mod merged_incident;
+pub(crate) mod random;
+pub(crate) mod refusal;
+pub(crate) mod repo;
+pub(crate) mod schema_diff;
+pub(crate) mod script;
+pub(crate) mod skip;
+pub(crate) mod suggestions;
+pub(crate) mod two_sites;
