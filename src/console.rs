@@ -170,7 +170,8 @@ mod tests {
     fn paints_differences_and_marks_and_changes_no_word() {
         let text = "1 object changes\n  + a\n  -b\n    - c\n  warning  d\nhint: e\nspec: f\n";
         let shown = painted(text, 2);
-        let (green, red) = ("  \u{1b}[32m+ a\u{1b}[39m\n", "  \u{1b}[31m-b\u{1b}[39m\n");
+        let green = "  \u{1b}[32m+ a\u{1b}[39m\n";
+        let red = "  \u{1b}[31m-b\u{1b}[39m\n";
         let rest = "  \u{1b}[33mwarning\u{1b}[39m  d\n\u{1b}[36mhint\u{1b}[39m: e\nspec: f\n";
         assert_eq!(shown, format!("1 object changes\n{green}{red}    - c\n{rest}"));
         assert_eq!(anstream::adapter::strip_str(&shown).to_string(), text);

@@ -43,8 +43,8 @@ fn main() -> ExitCode {
         console.note(&report::escaped(note));
     }
     if let Some(error) = &failure {
-        let (causes, hint) =
-            (commands::causes(error), hint_of(error).and_then(|hint| commands::typed_hint(&cli.verb, hint)));
+        let causes = commands::causes(error);
+        let hint = hint_of(error).and_then(|hint| commands::typed_hint(&cli.verb, hint));
         if cli.format == Format::Json && text.is_empty() {
             let answer = report::failure(kind_of(error), &causes[0], &causes[1..], hint.as_deref());
             drop(console.answer(&answer));

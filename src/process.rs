@@ -42,7 +42,8 @@ pub(crate) struct Ended {
 
 /// Runs a command for at most `time`, and reads so many bytes of what it prints.
 pub(crate) fn run(mut command: Command, time: Duration, most: u64) -> anyhow::Result<Ended> {
-    let (mut output, mut errors) = (unnamed()?, unnamed()?);
+    let mut output = unnamed()?;
+    let mut errors = unnamed()?;
     let handle = |file: &File| file.try_clone().context("failed to share a temporary file");
     command.stdin(Stdio::null()).stdout(handle(&output)?).stderr(handle(&errors)?);
     command.process_group(0);

@@ -18,9 +18,11 @@ pub(super) fn difference(ours: &Built, program: &Built, extent: Extent) -> Optio
         return None;
     }
     let names = mended(program, extent);
-    let (ours, program) = (documents(ours, extent), documents(program, extent));
+    let ours = documents(ours, extent);
+    let program = documents(program, extent);
     for index in 0..ours.len().max(program.len()) {
-        let (a, b) = (ours.get(index), program.get(index));
+        let a = ours.get(index);
+        let b = program.get(index);
         let id = a.or(b).map(|built| built.object.id.to_string()).unwrap_or_default();
         match (a, b) {
             (Some(a), Some(b)) if a.text == b.text => {}

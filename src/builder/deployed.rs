@@ -20,7 +20,8 @@ pub(super) fn version(task: &Task) -> Result<Option<Version>, ReadError> {
 }
 
 fn in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, ReadError> {
-    let (mut found, mut folders) = (Vec::new(), vec![top.to_owned()]);
+    let mut found = Vec::new();
+    let mut folders = vec![top.to_owned()];
     while let Some(folder) = folders.pop() {
         for (name, entry) in files.list(&folder)? {
             let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);

@@ -137,7 +137,8 @@ impl Cli {
                 Ok(())
             }
             Verb::Propose(args) => {
-                let (pull, incident) = (&args.pull, &mut args.recovery.incident);
+                let pull = &args.pull;
+                let incident = &mut args.recovery.incident;
                 // A backup that proves the target is looked for there: in stage resume, or if the target failed before.
                 let look = ClusterArgs { context: pull.context.clone(), kubeconfig: pull.kubeconfig.clone() };
                 incident.look = Some(look).filter(ClusterArgs::is_named);
@@ -166,7 +167,8 @@ impl Cli {
                 if !is_cluster_named && typed(matches, &["files", "log", "evidence", "probe"]).is_some() {
                     args.live.cluster = ClusterArgs::default();
                 }
-                let (probe, evidence) = (&args.probe, &args.evidence);
+                let probe = &args.probe;
+                let evidence = &args.evidence;
                 if probe.probe.as_deref() == Some("")
                     && let Some(flag) = typed(matches, &["region", "no_verify_tls"])
                 {

@@ -75,7 +75,8 @@ impl Known {
         let tree = repository.tree(&base.commit)?;
         let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: 60 });
         let survey = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
-        let (mut clusters, mut unread) = (Vec::new(), Vec::new());
+        let mut clusters = Vec::new();
+        let mut unread = Vec::new();
         for root in &survey.roots {
             let read = clusters_of(&tree, root, &builder);
             match read.with_context(|| format!("failed to read the clusters of {}", base.name)) {

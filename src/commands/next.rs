@@ -143,7 +143,8 @@ pub(super) fn publish(repo: &Path, remotes: &[String], base: &str, branch: &str)
 
 /// Returns the command that previews a branch, with the live side that this run was given.
 pub(super) fn previewed(args: &ProposeArgs, branch: &str) -> String {
-    let (mut command, repository) = (Command::new("preview"), &args.recovery.repository);
+    let mut command = Command::new("preview");
+    let repository = &args.recovery.repository;
     command.place(&repository.repo, repository.base.as_ref()).flag("--head", Some(branch));
     for path in &args.pull.live {
         command.path("--live", Some(path));

@@ -137,7 +137,8 @@ fn one_line(value: &str) -> String {
 
 /// Returns a word that no value can hold by chance.
 fn delimiter() -> anyhow::Result<String> {
-    let (one, other) = (getrandom::u64(), getrandom::u64());
+    let one = getrandom::u64();
+    let other = getrandom::u64();
     let fault = |error| anyhow::anyhow!("failed to generate random bytes: {error}");
     Ok(format!("leeward-{:016x}{:016x}", one.map_err(fault)?, other.map_err(fault)?))
 }

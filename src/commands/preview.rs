@@ -26,7 +26,8 @@ fn shown(args: &PreviewArgs, format: Format) -> Ended {
     let mut answer = Answer { code, failure, notes, ..Answer::of(&report, format) };
     let summary = report.comments("preview", SUMMARY).into_iter().next();
     let mut told = StepOutputs { summary, findings: report.findings.clone(), ..StepOutputs::default() };
-    let (branch, timeout) = (report.head.name.as_str(), args.builder.timeout);
+    let branch = report.head.name.as_str();
+    let timeout = args.builder.timeout;
     let comments = Comments { asked: &args.comment, timeout, kind: "preview", branch, past: None };
     let parts = |limit| report.comments("preview", limit);
     comments.keep(&repository, parts, (&mut answer, &mut told));

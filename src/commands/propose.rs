@@ -81,11 +81,13 @@ fn published(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Resu
     let repository = Repository::open(&args.recovery.repository.repo)?;
     let remote = publish::remote(&repository, args)?;
     let published = publish::publish(&repository, &remote, args, now)?;
-    let (recovery, request) = (&published.recovery, &published.request);
+    let recovery = &published.recovery;
+    let request = &published.request;
     let mut report = summary(recovery, request);
     report.proposal.clone_from(&published.proposal);
     let branch = branch_of(recovery);
-    let (mut failure, mut notes) = (published.failure.clone(), Vec::new());
+    let mut failure = published.failure.clone();
+    let mut notes = Vec::new();
     if let Some(mut proposal) = published.proposal.clone().filter(|_| args.pull.pr && failure.is_none()) {
         let request = Request {
             repository: &repository,

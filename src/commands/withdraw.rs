@@ -46,7 +46,10 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Answer>
     let known = Stages::read((&repository, &base), &branches, &id)?;
     let stage = known.chosen(args.stage, (&id, &base))?;
     let branch = format!("leeward/{id}/{}", stage.word());
-    let (repository, remote, base, id) = (&repository, remote.as_ref(), &base, &id);
+    let repository = &repository;
+    let remote = remote.as_ref();
+    let base = &base;
+    let id = &id;
     let proposal = Proposal { args, repository, remote, base, id, stage, branch };
     let gone = repository.withdraw(&proposal.branch, &base.name, remote)?;
     let mut notes = Vec::new();

@@ -61,7 +61,8 @@ pub(super) fn edit(old_title: &str, old_text: &str, draft: &Draft, marker: &Mark
 
 /// Returns leeward's part with its marks.
 fn region(body: &str, marker: &Marker, digests: &Digests) -> String {
-    let (name, body) = (&marker.0, body.trim_matches('\n'));
+    let name = &marker.0;
+    let body = body.trim_matches('\n');
     let end = format!("{} title={} text={} asked={} -->", closing(marker), digests.title, digests.text, digests.asked);
     format!("<!-- leeward:{name} -->\n{body}\n\n{end}")
 }

@@ -56,7 +56,8 @@ impl Forge {
 
     /// Does one step; returns why nobody knows whether it was done.
     fn take(&self, number: u64, step: &Step, total: &mut Commented) -> Result<Option<Fault>, Fault> {
-        let (api, repo) = (self.api(), &self.repo);
+        let api = self.api();
+        let repo = &self.repo;
         let done = match step {
             Step::Write(text) => repo.create(&api.comments(number), &json!({"body": text})).map(drop),
             Step::Rewrite(id, text) => {
@@ -82,7 +83,9 @@ impl Forge {
     fn refuse_unfit(&self, parts: &[String], kind: &str) -> Result<(), Failure> {
         let traits = self.project.kind.traits();
         if let Some(part) = parts.iter().find(|part| part.len() > traits.text_limit) {
-            let (length, most, name) = (part.len(), traits.text_limit, traits.name);
+            let length = part.len();
+            let most = traits.text_limit;
+            let name = traits.name;
             return Err(refused(format!("a comment would have {length} bytes, but {name} allows {most}")));
         }
         let is_numbered = parts.iter().enumerate().all(|(at, part)| part_of(part, kind) == Some(at + 1));

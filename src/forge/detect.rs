@@ -72,7 +72,8 @@ impl Project {
 
     /// Returns the page that opens a pull request by hand.
     pub fn compare_url(&self, base: &str, head: &str) -> String {
-        let (web, path) = (&self.web, percent::path(&self.path));
+        let web = &self.web;
+        let path = percent::path(&self.path);
         if self.kind == Kind::GitLab {
             return format!(
                 "{web}/{path}/-/merge_requests/new?merge_request%5Bsource_branch%5D={}&merge_request%5Btarget_branch%5D={}",

@@ -158,7 +158,8 @@ fn collect(value: &Value, parts: &mut Vec<String>) {
 
 /// Returns what mends a fault; `variable` is the one that the token came from.
 pub(super) fn hint(fault: &Fault, project: &Project, variable: &str) -> Option<String> {
-    let (path, web) = (&project.path, &project.web);
+    let path = &project.path;
+    let web = &project.web;
     let says = |text| project.kind == Kind::GitHub && fault.failure.fact.contains(text);
     Some(match fault.reason {
         Reason::Unauthorized => project.how_to_set(variable),

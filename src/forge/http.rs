@@ -157,7 +157,9 @@ impl Http {
         let media = header("content-type").and_then(|media| media.split(';').next()).unwrap_or_default().trim();
         let has_next_page = header("link").is_some_and(|link| link.contains("rel=\"next\""));
         let total = header("x-total-count").and_then(|count| count.parse().ok()).unwrap_or_default();
-        let (code, media, wait) = (response.status().as_u16(), media.to_ascii_lowercase(), retry::wait(header));
+        let code = response.status().as_u16();
+        let media = media.to_ascii_lowercase();
+        let wait = retry::wait(header);
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(|_| transport::cut(&self.host))? {
             if body.len() + chunk.len() > LARGEST << 20 {

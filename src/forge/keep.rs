@@ -154,7 +154,9 @@ impl Forge {
         if text.len() <= traits.text_limit {
             return Ok(());
         }
-        let (length, most, name) = (text.len(), traits.text_limit, traits.name);
+        let length = text.len();
+        let most = traits.text_limit;
+        let name = traits.name;
         Err(refused(format!("the text of `{of}` would have {length} bytes, but {name} allows {most}"))
             .hint("shorten the text that people added to it"))
     }

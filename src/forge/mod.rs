@@ -52,7 +52,8 @@ impl Forge {
     /// Makes the client for a project, whose requests may each take so long; asks nothing.
     pub fn connect(project: Project, token: Token, call: Duration) -> Result<Self, Failure> {
         let http = Http::new(&project, &token, call)?;
-        let (name, path) = (project.path.clone(), project.kind.traits().api.project(&project.path));
+        let name = project.path.clone();
+        let path = project.kind.traits().api.project(&project.path);
         Ok(Self { project, token, repo: Repo { http, name, path }, me: OnceCell::new() })
     }
 

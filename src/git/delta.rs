@@ -52,7 +52,8 @@ fn compare(
     delta: &mut Delta,
 ) -> Result<(), git2::Error> {
     let tree = |id: Option<Oid>| id.map(|id| raw.find_tree(id)).transpose();
-    let (before, after) = (tree(before)?, tree(after)?);
+    let before = tree(before)?;
+    let after = tree(after)?;
     let mut old = before.iter().flat_map(git2::Tree::iter).peekable();
     let mut new = after.iter().flat_map(git2::Tree::iter).peekable();
     loop {
@@ -62,8 +63,10 @@ fn compare(
             (Some(_), None) => Ordering::Less,
             (None, Some(_)) => Ordering::Greater,
         };
-        let (was, is) = (old.next_if(|_| order.is_le()), new.next_if(|_| order.is_ge()));
-        let (before, after) = (was.as_ref().map(Leaf::of), is.as_ref().map(Leaf::of));
+        let was = old.next_if(|_| order.is_le());
+        let is = new.next_if(|_| order.is_ge());
+        let before = was.as_ref().map(Leaf::of);
+        let after = is.as_ref().map(Leaf::of);
         let Some(entry) = was.or(is).filter(|_| before != after) else { continue };
         let path = [prefix, entry.name_bytes()].concat();
         if Leaf::of(&entry).is_folder() {

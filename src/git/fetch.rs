@@ -91,7 +91,8 @@ impl Remote<'_> {
 
     /// Returns whether a branch that is fetched still stands at a commit there; not where the remote does not answer.
     pub fn is_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<bool> {
-        let (name, id) = (format!("refs/heads/{branch}"), commit.oid()?);
+        let name = format!("refs/heads/{branch}");
+        let id = commit.oid()?;
         let listed = Trouble::or(self.list(&self.name, std::slice::from_ref(&name)))?;
         Ok(listed.is_ok_and(|listed| listed.found.contains(&(name, id))))
     }

@@ -76,7 +76,8 @@ impl Repository {
         loop {
             match line.changes.get(file.as_bytes()).and_then(|found| found.get(nth)).copied() {
                 Some(position) => {
-                    let (commit, parent) = (line.commits[position], line.commits[position + 1]);
+                    let commit = line.commits[position];
+                    let parent = line.commits[position + 1];
                     if self.held(parent, file, holds)? != stands {
                         // One commit may bring an incident of a thousand clusters, and name them all.
                         let key = (commit, stands, incident.to_owned());
@@ -95,7 +96,8 @@ impl Repository {
 
     /// Returns the line of a base, as far as it was followed.
     fn line(&self, base: &Commit) -> anyhow::Result<RefMut<'_, Line>> {
-        let (mut line, base) = (self.line.borrow_mut(), base.oid()?);
+        let mut line = self.line.borrow_mut();
+        let base = base.oid()?;
         if line.commits.first() != Some(&base) {
             *line = Line { commits: vec![base], ..Line::default() };
         }
@@ -107,7 +109,8 @@ impl Repository {
         let position = line.commits.len() - 1;
         let last = line.commits[position];
         let Some(parent) = self.first_parent(last)?.filter(|_| position < FAR) else { return Ok(false) };
-        let (before, after) = (self.commit_of(parent)?.tree_id(), self.commit_of(last)?.tree_id());
+        let before = self.commit_of(parent)?.tree_id();
+        let after = self.commit_of(last)?.tree_id();
         for path in differing(&self.raw, Some(before), Some(after))?.into_keys() {
             line.changes.entry(path).or_default().push(position);
         }
@@ -154,9 +157,11 @@ impl Repository {
 
     /// Returns the files of a name that commits of the base's line took out, the newest first, as far back as a moment.
     pub fn removed(&self, base: &Commit, name: &str, since: Timestamp) -> anyhow::Result<Vec<Removed>> {
-        let (mut found, mut last) = (Vec::new(), base.oid()?);
+        let mut found = Vec::new();
+        let mut last = base.oid()?;
         for _ in 0..NEAR {
-            let (commit, parent) = (self.commit_of(last)?, self.first_parent(last)?);
+            let commit = self.commit_of(last)?;
+            let parent = self.first_parent(last)?;
             let Some(parent) = parent.filter(|_| commit.time().seconds() >= since.as_second()) else { break };
             let before = self.commit_of(parent)?.tree_id();
             for (path, sides) in differing(&self.raw, Some(before), Some(commit.tree_id()))? {

@@ -37,8 +37,10 @@ impl Repository {
                 (false, true) => &fork,
                 (false, false) => continue,
             };
-            let (name, planned) = (shown(path), changes.get(path));
-            let (was, is) = (base.leaf(&name)?, now.leaf(&name)?);
+            let name = shown(path);
+            let planned = changes.get(path);
+            let was = base.leaf(&name)?;
+            let is = now.leaf(&name)?;
             if before.leaf(&name)? != is
                 && self.merged(&name, (fork.leaf(&name)?, was, is))? != Merged::Clean(planned.copied().unwrap_or(was))
             {

@@ -26,7 +26,9 @@ pub(super) fn fate(output: &str, reference: &str) -> Fate {
 /// Returns the fate that a line tells, `None` where it is about something else.
 fn fate_of(line: &str, reference: &str) -> Option<Fate> {
     let mut parts = line.splitn(3, '\t');
-    let (flag, names, summary) = (parts.next()?, parts.next()?, parts.next()?);
+    let flag = parts.next()?;
+    let names = parts.next()?;
+    let summary = parts.next()?;
     if names.rsplit_once(':')?.1 != reference {
         return None;
     }

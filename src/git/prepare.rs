@@ -253,7 +253,8 @@ impl Repository {
 
     /// Returns whether the branch changes a file by an earlier commit of ours that is no file of ours any more.
     fn has_stale(&self, trees: Trees, history: &History, changes: &Changes) -> anyhow::Result<bool> {
-        let (fork, tip) = (Tree::new(&self.raw, trees.fork), Tree::new(&self.raw, trees.tip));
+        let fork = Tree::new(&self.raw, trees.fork);
+        let tip = Tree::new(&self.raw, trees.tip);
         for path in history.our_paths.iter().filter(|path| !changes.contains_key(*path)) {
             let path = shown(path);
             if fork.leaf(&path)? != tip.leaf(&path)? {

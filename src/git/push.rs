@@ -138,8 +138,8 @@ impl Push {
 impl Remote<'_> {
     /// Returns the failure (exit 4) of a push that did not get there; `None` where it did.
     pub(super) fn failure(&self, push: &Push, branch: &str, commit: &Commit) -> Option<Failure> {
-        let (remote, at) =
-            (&self.name, quoted(&self.repository.folder().components().collect::<PathBuf>().to_string_lossy()));
+        let remote = &self.name;
+        let at = quoted(&self.repository.folder().components().collect::<PathBuf>().to_string_lossy());
         let spec = quoted(&format!("{}:refs/heads/{branch}", commit.id));
         let by_hand = format!("git -C {at} push {} {spec}", quoted(remote));
         Some(match push {

@@ -178,7 +178,8 @@ impl Remote<'_> {
         let mut args = vec!["ls-remote", "--symref", "--", address, "HEAD"];
         args.extend(names.iter().map(String::as_str));
         let output = self.ask(&args)?;
-        let (mut found, mut head) = (Vec::new(), None);
+        let mut found = Vec::new();
+        let mut head = None;
         for (id, name) in output.lines().filter_map(|line| line.split_once('\t')) {
             if let Some(target) = id.strip_prefix("ref: ").filter(|_| name == "HEAD") {
                 // What it says becomes part of a refspec.

@@ -46,7 +46,9 @@ impl Repository {
     /// Merges the text of three blobs; `None` where it is not text, or where both sides changed the same lines.
     fn merged_text(&self, leaves: [Leaf; 3]) -> Result<Option<Vec<u8>>, git2::Error> {
         let [fork, one, other] = leaves.map(|leaf| self.raw.find_blob(leaf.id));
-        let (fork, one, other) = (fork?, one?, other?);
+        let fork = fork?;
+        let one = one?;
+        let other = other?;
         if [&fork, &one, &other].iter().any(|blob| blob.is_binary()) {
             return Ok(None);
         }

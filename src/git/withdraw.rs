@@ -108,7 +108,8 @@ impl Remote<'_> {
 
     /// Returns the command that keeps what somebody committed under another name, in place of leeward's branch.
     fn keep(&self, branch: &str, tip: Oid) -> String {
-        let (kept, remote) = (branch.replace('/', "-"), quoted(&self.name));
+        let kept = branch.replace('/', "-");
+        let remote = quoted(&self.name);
         format!(
             "git push --atomic --force-with-lease={branch}:{tip} {remote} {tip}:refs/heads/kept-{kept} :refs/heads/{branch}"
         )

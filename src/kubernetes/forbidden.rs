@@ -21,7 +21,9 @@ const ANONYMOUS: &str = "system:anonymous";
 pub(super) fn trouble(status: &Status, says: &str, label: &Label) -> Trouble {
     let Some(denied) = DENIED.captures(&status.message) else { return unlike(status, says, label) };
     let part = |at: usize| denied.get(at).map_or("", |part| part.as_str());
-    let (user, verb, group) = (part(1), part(2), part(4));
+    let user = part(1);
+    let verb = part(2);
+    let group = part(4);
     if user == ANONYMOUS {
         return Trouble::new(Reason::Unauthorized, "the API server does not accept these credentials")
             .hint("log in again, then: kubectl auth whoami");

@@ -113,7 +113,9 @@ async fn whole(wire: &Wire, listing: &Listing, path: &str, label: &Label) -> Lis
     let parameter = |name: &str, value: &str| format!("&{name}={}", segment(value));
     let narrowed = selector.iter().map(|text| parameter("labelSelector", text));
     let narrowed: String = narrowed.chain(fields.iter().map(|text| parameter("fieldSelector", text))).collect();
-    let (mut objects, mut next, mut beginnings) = (Vec::new(), String::new(), 1);
+    let mut objects = Vec::new();
+    let mut next = String::new();
+    let mut beginnings = 1;
     loop {
         let more = if next.is_empty() { String::new() } else { parameter("continue", &next) };
         let answer = wire.send(&Call::get(format!("{path}?limit={PAGE}{narrowed}{more}"))).await?;

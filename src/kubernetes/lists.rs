@@ -49,7 +49,8 @@ pub(super) fn of<'a>(placed: impl Iterator<Item = Placed<'a>>) -> Vec<List<'a>> 
         let list = known.or_insert_with(|| List { path: located.place_path().to_owned(), wanted: BTreeMap::new() });
         list.wanted.insert((namespace, &wanted.id.name), (wanted, located));
     }
-    let (mut lists, mut wide): (Vec<List<'a>>, BTreeMap<&str, List<'a>>) = (Vec::new(), BTreeMap::new());
+    let mut lists: Vec<List<'a>> = Vec::new();
+    let mut wide: BTreeMap<&str, List<'a>> = BTreeMap::new();
     for ((kind, _), list) in by_namespace {
         if list.wanted.len() >= MANY {
             lists.push(list);

@@ -60,7 +60,8 @@ pub(super) async fn all(
     requests: &[LogRequest],
     take: &mut dyn FnMut(usize, &[u8]),
 ) -> Vec<Result<(), Trouble>> {
-    let (turns, take) = (Turns::of(requests.len()), RefCell::new(take));
+    let turns = Turns::of(requests.len());
+    let take = RefCell::new(take);
     let reads = requests.iter().enumerate().map(|(number, request)| {
         let take = &take;
         turns.take(async move { one(wire, request, &mut |block: &[u8]| take.borrow_mut()(number, block)).await })

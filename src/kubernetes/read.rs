@@ -54,7 +54,8 @@ fn place<'a>(cluster: &Cluster, wanted: &'a Wanted) -> Result<(&'a Wanted, Locat
 
 /// Reads every object once: many of a kind together, what that does not find by name.
 async fn round<'a>(cluster: &Cluster, wanted: &'a [Wanted]) -> Vec<Read<'a>> {
-    let (mut read, mut placed) = (Vec::new(), Vec::new());
+    let mut read = Vec::new();
+    let mut placed = Vec::new();
     for wanted in wanted {
         match place(cluster, wanted) {
             Ok(one) => placed.push(one),
@@ -86,7 +87,8 @@ async fn by_name<'a>(wire: &Wire, placed: Vec<(&'a Wanted, Located)>) -> Vec<Rea
 /// Reads objects of which an answer leaves open whether their kind is served, and where: now the server is asked that.
 async fn again<'a>(cluster: &Cluster, doubtful: Vec<Read<'a>>) -> Vec<Read<'a>> {
     cluster.discovery.ask(&cluster.wire, doubtful.iter().map(|read| read.wanted.id.api_version())).await;
-    let (mut read, mut moved) = (Vec::new(), Vec::new());
+    let mut read = Vec::new();
+    let mut moved = Vec::new();
     for before in doubtful {
         match place(cluster, before.wanted) {
             Ok(now) if before.located.as_ref().is_some_and(|known| known.path != now.1.path) => moved.push(now),

@@ -42,7 +42,8 @@ pub(super) async fn changed(cluster: &Cluster, objects: &[Watched], most: Durati
     let _wait = tracing::info_span!("wait for a change", at_most = ?most);
     let each = objects.iter().filter_map(|watched| {
         let located = locate::object(cluster, &watched.id).ok()??;
-        let (name, seconds) = (segment(&watched.id.name), most.as_secs() + 1);
+        let name = segment(&watched.id.name);
+        let seconds = most.as_secs() + 1;
         // Without a version: the API server forgets old ones, and an object may not have changed for weeks.
         let query = format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
         let path = format!("{}?{query}", located.place_path());

@@ -94,7 +94,8 @@ pub(super) struct Wire {
 impl Wire {
     /// Returns the way to a server for one run.
     pub(super) fn new(client: Client, server: String, started: Instant, access: &Access) -> Self {
-        let (deadline, request_timeout) = (access.deadline, access.request_timeout);
+        let deadline = access.deadline;
+        let request_timeout = access.request_timeout;
         Self {
             client,
             server,
@@ -201,7 +202,8 @@ impl Wire {
         let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
         let media = header("content-type").and_then(|value| value.split(';').next()).unwrap_or_default().trim();
         let retry_after = header("retry-after").and_then(|value| value.parse().ok()).map(Duration::from_secs);
-        let (code, media) = (response.status().as_u16(), media.to_ascii_lowercase());
+        let code = response.status().as_u16();
+        let media = media.to_ascii_lowercase();
         Ok((Answer { code, media, retry_after, body: Vec::new() }, response.into_body()))
     }
 

@@ -223,7 +223,9 @@ fn setting(value: &str) -> &str {
 
 /// Returns the words of each command of a line as a shell reads them, with [`COMPUTED`] for what it would compute.
 fn commands(line: &str) -> Vec<Vec<String>> {
-    let (mut commands, mut word, mut quote) = (vec![Vec::new()], None::<String>, None);
+    let mut commands = vec![Vec::new()];
+    let mut word = None::<String>;
+    let mut quote = None;
     let mut rest = line.chars().peekable();
     while let Some(c) = rest.next() {
         let command = commands.last_mut().expect("there is one");

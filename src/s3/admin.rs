@@ -252,7 +252,8 @@ pub fn is_refused(
 ) -> Result<bool, Trouble> {
     let secret = SecretString::from("no-secret-key");
     let keys = Keys { access: access.clone(), secret, token: None, from: String::new(), is_borrowed: false };
-    let (client, signer) = (client(place).map_err(unusable)?, Signer::new(place, Some(&keys), now).map_err(unusable)?);
+    let client = client(place).map_err(unusable)?;
+    let signer = Signer::new(place, Some(&keys), now).map_err(unusable)?;
     let request = signer.signed(Request::unsigned(Step::Admin, Method::GET, signer.base.clone()));
     let said: Said = finished(send(&client, request, Instant::now() + deadline)).map_err(unusable)?;
     match said.answer.map(|answer| answer.code.unwrap_or_default()) {

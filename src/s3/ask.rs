@@ -19,7 +19,8 @@ const SKEW_MAX: i64 = 15 * 60;
 
 /// Asks everything at once and records what was said.
 pub(super) async fn ask(ask: &Ask, end: Instant, now: Timestamp, record: &mut Record) -> Result<(), Failure> {
-    let (place, client) = (&ask.place, client(&ask.place)?);
+    let place = &ask.place;
+    let client = client(&ask.place)?;
     let signer = Signer::new(place, keys(ask), now)?;
     let looker = place.is_encrypted().then(certificate::client).flatten();
     let look: OptionFuture<_> = looker.as_ref().map(|client| certificate::look(client, &signer.base, end)).into();
@@ -110,7 +111,8 @@ fn answered(place: &Place, said: &[Said], record: &mut Record) {
 /// Records the clock: what the server's header tells of it counts only where no signature was taken.
 fn timed(place: &Place, said: &[Said], now: Timestamp, record: &mut Record) {
     let Some(ahead) = said.iter().find_map(|said| said.ahead(now)) else { return };
-    let (is_skewed, is_taken) = (ahead.abs() > SKEW_MAX, said.iter().any(Said::is_signature_taken));
+    let is_skewed = ahead.abs() > SKEW_MAX;
+    let is_taken = said.iter().any(Said::is_signature_taken);
     let way = if ahead > 0 { "ahead of" } else { "behind" };
     let skew = format!("the server's clock is {} s {way} this machine's", ahead.abs());
     let taken = if is_skewed && is_taken { ", signatures taken all the same" } else { "" };

@@ -54,13 +54,15 @@ pub fn list(
         return Err(Trouble::new(Reason::NotAsked, fact).hint("--ca-file FILE"));
     }
     let unusable = |failure: Failure| Trouble { reason: Reason::Rejected, fact: failure.fact, hint: failure.hint };
-    let (client, signer) = (client(place).map_err(unusable)?, Signer::new(place, Some(keys), now).map_err(unusable)?);
+    let client = client(place).map_err(unusable)?;
+    let signer = Signer::new(place, Some(keys), now).map_err(unusable)?;
     finished(pages(&client, &signer, start, Instant::now() + deadline)).map_err(unusable)?
 }
 
 /// Reads all pages.
 async fn pages(client: &Client, signer: &Signer, start: &str, end: Instant) -> Result<Vec<Stored>, Trouble> {
-    let (mut objects, mut next): (Vec<Stored>, Option<String>) = (Vec::new(), None);
+    let mut objects: Vec<Stored> = Vec::new();
+    let mut next: Option<String> = None;
     for _ in 0..PAGES {
         let request = signer.list(start, next.as_deref());
         let page = page(client, request, end).await?;
@@ -120,7 +122,8 @@ pub(super) fn element(text: &str, name: &str) -> Option<String> {
 
 /// Returns a text of XML as it is meant.
 fn unescaped(text: &str) -> String {
-    let (mut out, mut rest) = (String::new(), text);
+    let mut out = String::new();
+    let mut rest = text;
     while let Some((before, after)) = rest.split_once('&') {
         let Some((name, behind)) = after.split_once(';') else { break };
         out.push_str(before);

@@ -62,7 +62,8 @@ pub fn prove(
         // Where all of a bucket is meant, another one lies beside it.
         let beside = if is_whole(place) { Place { bucket: name.to_owned(), ..place.clone() } } else { place.clone() };
         let beside = Place { prefix: String::new(), ..beside };
-        let (client, signer) = (client(place)?, Signer::new(place, Some(keys), now)?);
+        let client = client(place)?;
+        let signer = Signer::new(place, Some(keys), now)?;
         let mut proof = one(&client, &signer, name, end).await;
         let said = send(&client, Signer::new(&beside, Some(keys), now)?.bare_list(), end).await;
         // A bucket that is missing is one that the key may ask for.

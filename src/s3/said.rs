@@ -212,7 +212,8 @@ impl Said {
 
     /// Returns the line that a client would log.
     pub(super) fn line(&self, place: &Place) -> String {
-        let ((step, operation, _), url) = (self.step.words(), place.endpoint.url());
+        let (step, operation, _) = self.step.words();
+        let url = place.endpoint.url();
         let Reply { status, code, message, .. } = match &self.answer {
             Ok(answer) => answer,
             // What OpenSSL takes where it is trusted itself, and so the backup's tools, this machine's TLS takes for no server's.

@@ -30,7 +30,8 @@ struct Blocks {
 impl Blocks {
     /// Derives the key for what stands before the blocks; `None` for a cipher that nobody knows.
     fn of(secret: &str, head: &[u8; HEAD]) -> Option<Self> {
-        let (salt, nonce) = (&head[..SALT], head[SALT + 1..].try_into().expect("the head ends with the nonce"));
+        let salt = &head[..SALT];
+        let nonce = head[SALT + 1..].try_into().expect("the head ends with the nonce");
         let mut key = [0; 32];
         let cipher = match head[SALT] {
             0 | 1 => {
@@ -84,7 +85,8 @@ pub(super) fn sealed(secret: &str, text: &[u8]) -> Result<Vec<u8>, Failure> {
 
 fn sealed_with(secret: &str, text: &[u8], head: &[u8; HEAD]) -> Vec<u8> {
     let blocks = Blocks::of(secret, head).expect("the cipher is known");
-    let (mut body, count) = (head.to_vec(), text.chunks(BLOCK).len());
+    let mut body = head.to_vec();
+    let count = text.chunks(BLOCK).len();
     for (number, block) in (1..).zip(text.chunks(BLOCK)) {
         let mut block = block.to_vec();
         let beside = blocks.beside(number as usize == count);
@@ -98,7 +100,8 @@ fn sealed_with(secret: &str, text: &[u8], head: &[u8; HEAD]) -> Vec<u8> {
 pub(super) fn opened(secret: &str, body: &[u8]) -> Option<Vec<u8>> {
     let (head, rest) = body.split_first_chunk::<HEAD>()?;
     let blocks = Blocks::of(secret, head)?;
-    let (mut text, count) = (Vec::new(), rest.chunks(BLOCK + TAG).len());
+    let mut text = Vec::new();
+    let count = rest.chunks(BLOCK + TAG).len();
     for (number, block) in (1..).zip(rest.chunks(BLOCK + TAG)) {
         let beside = blocks.beside(number as usize == count);
         text.extend_from_slice(blocks.key.open_in_place(blocks.at(number), beside, &mut block.to_vec()).ok()?);

@@ -59,7 +59,8 @@ pub(super) async fn whole(client: &Client, request: Request, end: Instant, most:
     let begun = Instant::now();
     let asked = async {
         let mut response = client.request(method, url).headers(headers).body(body).send().await?;
-        let (status, headers) = (response.status().as_u16(), response.headers().clone());
+        let status = response.status().as_u16();
+        let headers = response.headers().clone();
         let mut body = Vec::new();
         while let Some(part) = response.chunk().await? {
             body.extend_from_slice(&part[..part.len().min(most - body.len())]);

@@ -36,7 +36,8 @@ pub(super) fn query(fields: &[(&str, &str)]) -> String {
 
 /// Returns the headers that sign a request, and the signature.
 pub(super) fn signed(keys: &Keys, region: &str, now: Timestamp, request: &Request) -> (HeaderMap, String) {
-    let (time, day) = (now.strftime("%Y%m%dT%H%M%SZ").to_string(), now.strftime("%Y%m%d").to_string());
+    let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
+    let day = now.strftime("%Y%m%d").to_string();
     let scope = format!("{day}/{region}/s3/aws4_request");
     let digest = hex(&Sha256::digest(&request.body));
     let mut signed = vec![("x-amz-content-sha256", digest.as_str()), ("x-amz-date", time.as_str())];
@@ -45,7 +46,8 @@ pub(super) fn signed(keys: &Keys, region: &str, now: Timestamp, request: &Reques
     let lines: Vec<String> =
         [("host", host.as_str())].iter().chain(&signed).map(|(name, value)| format!("{name}:{value}\n")).collect();
     let names = [("host", "")].iter().chain(&signed).map(|(name, _)| *name).collect::<Vec<_>>().join(";");
-    let (path, query) = (request.url.path(), request.url.query().unwrap_or_default());
+    let path = request.url.path();
+    let query = request.url.query().unwrap_or_default();
     let canonical = format!("{}\n{path}\n{query}\n{}\n{names}\n{digest}", request.method, lines.concat());
     let text = format!("{ALGORITHM}\n{time}\n{scope}\n{}", hex(&Sha256::digest(canonical)));
     let secret = format!("AWS4{}", keys.secret.expose_secret());

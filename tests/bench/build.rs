@@ -215,7 +215,8 @@ fn corpus_roots(builders: &[Builder]) {
     // Every third or so: the same spread over repositories as the whole.
     let step = (roots.len() / ROOTS).max(1);
     let roots: Vec<_> = roots.into_iter().step_by(step).take(ROOTS).collect();
-    let (started, before) = (Instant::now(), busy());
+    let started = Instant::now();
+    let before = busy();
     let cache = Cache::new();
     for (root, restrictor) in &roots {
         let options = Options { restrictor: *restrictor, ..Options::default() };
@@ -228,7 +229,8 @@ fn corpus_roots(builders: &[Builder]) {
         let runs: Vec<Figure> =
             roots.iter().filter_map(|(root, restrictor)| builder.once(&folder, root, *restrictor)).collect();
         let memory = runs.iter().map(|run| run.memory).max().unwrap_or(0);
-        let (wall, busy) = (runs.iter().map(|run| run.wall).sum(), runs.iter().map(|run| run.busy).sum());
+        let wall = runs.iter().map(|run| run.wall).sum();
+        let busy = runs.iter().map(|run| run.busy).sum();
         row(builder.name, Figure { wall, busy, memory }, base);
         if runs.len() < roots.len() {
             println!("    {} of them fail", roots.len() - runs.len());
@@ -282,7 +284,8 @@ fn growth(builders: &[Builder]) {
 
 /// A kustomization of so many objects: deployments, their maps, services.
 fn grown(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
-    let (mut objects, mut generators) = (String::new(), String::new());
+    let mut objects = String::new();
+    let mut generators = String::new();
     for at in 0..count / 5 * 2 {
         objects.extend([
             format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: app{at}}}\nspec:\n  template:\n    spec:\n"),

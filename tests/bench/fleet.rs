@@ -61,7 +61,8 @@ fn repository(clusters: usize) -> (TempDir, PathBuf) {
         write(&repo.join(file), &std::fs::read_to_string(examples.join(file)).unwrap());
     }
     for number in 0..clusters {
-        let (root, name) = (root(number), format!("shop{number:04}"));
+        let root = root(number);
+        let name = format!("shop{number:04}");
         let mut patch = String::new();
         for (storage, bucket) in [("minio-a", ""), ("minio-a-binlogs", "-binlogs"), ("archive", "-archive")] {
             write!(
@@ -103,7 +104,8 @@ fn template(repo: &Path, program: &str) -> Vec<(String, String)> {
 fn merge(repo: &Path, template: &[(String, String)], clusters: std::ops::Range<usize>) {
     let mut commits = String::new();
     let mut add = |second: usize, message: &str, files: &[(String, String)]| {
-        let (time, length) = (1_795_341_600 + second, message.len());
+        let time = 1_795_341_600 + second;
+        let length = message.len();
         write!(
             commits,
             "commit refs/heads/main\ncommitter bench <bench@example.org> {time} +0000\ndata {length}\n{message}\n"

@@ -83,7 +83,8 @@ fn row(name: &str, figure: Figure, peer: Figure) {
     let time = |own: Duration, peer: Duration| {
         format!("{:>6} ms {:>6.2}x", own.as_millis(), own.as_secs_f64() / peer.as_secs_f64().max(1e-9))
     };
-    let (wall, busy) = (time(figure.wall, peer.wall), time(figure.busy, peer.busy));
+    let wall = time(figure.wall, peer.wall);
+    let busy = time(figure.busy, peer.busy);
     let memory = (figure.memory / 1024.0, figure.memory / peer.memory);
     println!("{name:<34} wall {wall}   cpu {busy}   peak {:>4.0} MiB {:>5.2}x", memory.0, memory.1);
 }
@@ -102,7 +103,8 @@ fn once(repo: &Path, program: &str, args: &[&str]) -> Figure {
     let child = command.spawn().unwrap_or_else(|error| panic!("{program}: {error}"));
     let used = child.wait4().unwrap();
     assert!(used.status.success(), "{program} {args:?}");
-    let (wall, usage) = (started.elapsed(), used.rusage);
+    let wall = started.elapsed();
+    let usage = used.rusage;
     let memory = f64::from(u32::try_from(usage.maxrss / 1024).unwrap());
     Figure { wall, busy: usage.utime + usage.stime, memory }
 }

@@ -98,7 +98,8 @@ impl Argo {
         self.refresh(repository)?;
         until(SETTLE, || {
             let of = |item: &Value| {
-                let (metadata, status) = (&item["metadata"], &item["status"]["sync"]["status"]);
+                let metadata = &item["metadata"];
+                let status = &item["status"]["sync"]["status"];
                 let name = metadata["name"].as_str().unwrap_or_default();
                 let folder = name.strip_prefix(&format!("{}.", repository.name)).unwrap_or(name).to_owned();
                 let word = status.as_str().filter(|_| metadata["annotations"].get(REFRESH).is_none());
@@ -136,7 +137,8 @@ impl Argo {
 
     /// Asks for a new comparison of everything that follows the repository.
     fn refresh(&self, repository: &Repository<'_>) -> Result<(), String> {
-        let (label, ask) = (format!("{FOLLOWS}={}", repository.name), format!("{REFRESH}=normal"));
+        let label = format!("{FOLLOWS}={}", repository.name);
+        let ask = format!("{REFRESH}=normal");
         self.cluster.kubectl(&["annotate", "--overwrite", "-n", HOME, "application", "-l", &label, &ask]).map(drop)
     }
 
@@ -196,8 +198,10 @@ fn through(
     revision: &str,
     request: &str,
 ) -> Result<(String, Result<(), String>), String> {
-    let (name, status) = (item["metadata"]["name"].as_str().unwrap_or_default(), &item["status"]);
-    let (sync, state) = (&status["sync"], &status["operationState"]);
+    let name = item["metadata"]["name"].as_str().unwrap_or_default();
+    let status = &item["status"];
+    let sync = &status["sync"];
+    let state = &status["operationState"];
     let folder = name.strip_prefix(&format!("{repository}.")).unwrap_or(name).to_owned();
     let mut infos = state["operation"]["info"].as_array().into_iter().flatten();
     let is_ours = if is_automated(item) {

@@ -146,7 +146,8 @@ fn compared(old: &Minio, new: &Minio, copies: &str, name: &str) -> usize {
     let own: Vec<String> = own.collect();
     assert_eq!(own, copied(new, copies, name));
     for key in &own {
-        let (from, to) = (format!("it/pxc-a/c1/{key}"), format!("it/pxc-b/{copies}/{key}"));
+        let from = format!("it/pxc-a/c1/{key}");
+        let to = format!("it/pxc-b/{copies}/{key}");
         assert_eq!(old.mc(&["cat", &from]).unwrap(), new.mc(&["cat", &to]).unwrap(), "{key}");
     }
     own.len()
@@ -182,7 +183,8 @@ pub(crate) fn copies_are_whole_before_they_are_marked_and_a_second_run_continues
     let first = copy(bed, &folder);
     assert_eq!(first.status.code(), Some(1), "{first:?}");
     for (day, is_complete) in [("20", true), ("21", false), ("22", false)] {
-        let (name, restore) = (objects_of(day), folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml")));
+        let name = objects_of(day);
+        let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml"));
         let keys = copied(&new, &copies, &name);
         assert_eq!(keys.contains(&format!("{name}.md5")), is_complete, "{keys:?} {first:?}");
         assert!(keys.contains(&format!("{name}/ibdata1.00000000000000000000")), "{keys:?} {first:?}");

@@ -154,7 +154,8 @@ fn settled(
     request: &str,
     revision: &str,
 ) -> Result<(String, Result<(), String>), String> {
-    let (name, status) = (item["metadata"]["name"].as_str().unwrap_or_default(), &item["status"]);
+    let name = item["metadata"]["name"].as_str().unwrap_or_default();
+    let status = &item["status"];
     let at = |field: &str| status[field].as_str().is_some_and(|value| value.ends_with(revision));
     let ready = status["conditions"].as_array().into_iter().flatten().find(|condition| condition["type"] == "Ready");
     let (is_ready, why) = ready.map_or((&Value::Null, &Value::Null), |ready| (&ready["status"], &ready["message"]));

@@ -45,7 +45,8 @@ pub(crate) struct Repository<'a> {
 impl Gitea {
     /// Starts a forge, makes its user and a token.
     pub(crate) fn start(room: &Arc<Room>, name: &'static str) -> Result<Self, String> {
-        let (folder, port) = (room.folder(name), free_port());
+        let folder = room.folder(name);
+        let port = free_port();
         let assets = program::beside("gitea").ok_or("no templates of `gitea`: `tests/real/run` puts them beside it")?;
         let user = clean(room, "id").arg("-un").output().map_err(|error| error.to_string())?;
         let user = String::from_utf8_lossy(&user.stdout).trim().to_owned();
@@ -66,7 +67,8 @@ impl Gitea {
 
     /// Starts the server where it is down, and waits until it answers.
     pub(crate) fn up(&mut self) -> Result<(), String> {
-        let (mut web, port) = (self.command()?, self.port);
+        let mut web = self.command()?;
+        let port = self.port;
         web.args(["web", "-c"]).arg(self.room.folder(self.name).join("app.ini"));
         let mut process = Process::start(&self.room, self.name, web)?;
         process.ready(START, || healthy(port, "/api/healthz"))?;
@@ -96,7 +98,8 @@ impl Gitea {
             self.api("POST", "/admin/users", Some(&user))?;
         }
         let pair = base64::engine::general_purpose::STANDARD.encode(format!("{name}:{PASSWORD}"));
-        let (path, body) = (format!("/api/v1/users/{name}/tokens"), json!({"name": token, "scopes": scopes}));
+        let path = format!("/api/v1/users/{name}/tokens");
+        let body = json!({"name": token, "scopes": scopes});
         let answer = request(self.port, "POST", &path, Some(&format!("Basic {pair}")), Some(&body))?;
         let made: Value = serde_json::from_str(&answer.body).map_err(|error| error.to_string())?;
         Ok(made["sha1"].as_str().ok_or(format!("no token: {}", answer.body))?.to_owned())
@@ -130,7 +133,8 @@ impl Gitea {
         let folder = self.room.folder(&format!("repositories/{name}"));
         let repository = Repository { name: name.to_owned(), forge: self, folder };
         repository.git(&["init", "-q", "-b", "main"])?;
-        let (token, port) = (&self.token, self.port);
+        let token = &self.token;
+        let port = self.port;
         let url = format!("http://{USER}:{token}@127.0.0.1:{port}/{USER}/{name}.git");
         repository.git(&["remote", "add", "origin", &url])?;
         Ok(repository)
@@ -227,6 +231,7 @@ fn settings(folder: &str, assets: &str, user: &str, port: u16) -> String {
 /// Runs a command and returns what it prints, or what it says on failure.
 fn done(command: &mut Command) -> Result<String, String> {
     let Output { status, stdout, stderr } = command.output().map_err(|error| format!("{command:?}: {error}"))?;
-    let (stdout, stderr) = (String::from_utf8_lossy(&stdout), String::from_utf8_lossy(&stderr));
+    let stdout = String::from_utf8_lossy(&stdout);
+    let stderr = String::from_utf8_lossy(&stderr);
     if status.success() { Ok(stdout.into_owned()) } else { Err(format!("{command:?}: {status}: {stdout}{stderr}")) }
 }

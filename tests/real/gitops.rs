@@ -31,7 +31,8 @@ fn live_value(bed: &Bed, namespace: &str) -> String {
 }
 
 pub(crate) fn flux_applies_each_folder_and_says_which_it_refuses(bed: &Bed) {
-    let (cluster, flux) = (bed.kubernetes(), bed.flux());
+    let cluster = bed.kubernetes();
+    let flux = bed.flux();
     let repository = bed.gitea().repository("flux").unwrap();
     let folders = ["flux-a", "flux-b", "flux-broken"];
     for folder in folders {
@@ -54,7 +55,8 @@ pub(crate) fn flux_applies_each_folder_and_says_which_it_refuses(bed: &Bed) {
 }
 
 pub(crate) fn argo_cd_syncs_both_ways_and_heals_where_it_is_told_to(bed: &Bed) {
-    let (cluster, argo) = (bed.kubernetes(), bed.argo());
+    let cluster = bed.kubernetes();
+    let argo = bed.argo();
     let repository = bed.gitea().repository("argo").unwrap();
     let folders = ["argo-client", "argo-server", "argo-healed"];
     for folder in folders {
@@ -85,7 +87,8 @@ pub(crate) fn argo_cd_syncs_both_ways_and_heals_where_it_is_told_to(bed: &Bed) {
 }
 
 pub(crate) fn argo_cd_shows_what_a_changed_checkout_would_change(bed: &Bed) {
-    let (cluster, argo) = (bed.kubernetes(), bed.argo());
+    let cluster = bed.kubernetes();
+    let argo = bed.argo();
     let repository = bed.gitea().repository("differs").unwrap();
     cluster.namespace("differs").unwrap();
     let first = repository.push(&config_map("differs", "differs", "one"), "before").unwrap();

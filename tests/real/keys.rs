@@ -29,7 +29,8 @@ struct Scene<'a> {
 
 impl<'a> Scene<'a> {
     fn new(bed: &'a Bed, name: &'static str) -> Self {
-        let (minio, folder) = (bed.minio(name, Setup::default()), bed.folder(&format!("{name}-git/repo")));
+        let minio = bed.minio(name, Setup::default());
+        let folder = bed.folder(&format!("{name}-git/repo"));
         minio.bucket("pxc-a").unwrap();
         let scene = Self { bed, minio, folder };
         std::fs::write(scene.folder.join("cluster.yaml"), scene.cluster().to_string()).unwrap();
@@ -98,7 +99,8 @@ impl<'a> Scene<'a> {
 
 /// Returns the files below a folder that hold a text.
 fn holding(folder: &Path, text: &str) -> Vec<PathBuf> {
-    let (mut folders, mut found) = (vec![folder.to_owned()], Vec::new());
+    let mut folders = vec![folder.to_owned()];
+    let mut found = Vec::new();
     while let Some(next) = folders.pop() {
         for entry in std::fs::read_dir(&next).unwrap().flatten() {
             let path = entry.path();
@@ -323,12 +325,15 @@ impl Dying {
 /// Hands a connection on; the answer comes back, or is lost.
 fn passed(client: &TcpStream, port: u16, is_answered: bool) {
     let server = TcpStream::connect(("127.0.0.1", port)).unwrap();
-    let (mut from, mut to) = (client.try_clone().unwrap(), server.try_clone().unwrap());
+    let mut from = client.try_clone().unwrap();
+    let mut to = server.try_clone().unwrap();
     thread::spawn(move || {
         drop(std::io::copy(&mut from, &mut to));
         drop(to.shutdown(Shutdown::Write));
     });
-    let (mut server, mut client, mut bytes) = (server, client, [0; 4096]);
+    let mut server = server;
+    let mut client = client;
+    let mut bytes = [0; 4096];
     while let Ok(count @ 1..) = server.read(&mut bytes) {
         if !is_answered || client.write_all(&bytes[..count]).is_err() {
             break;
@@ -342,7 +347,8 @@ pub(crate) fn a_server_that_dies_at_any_step_gets_one_key_in_the_end(bed: &Bed) 
     let dying = Dying::before(scene.minio.port());
     let endpoint = format!("http://127.0.0.1:{}", dying.port);
     let leeward = || bed.tool(env!("CARGO_BIN_EXE_leeward"));
-    let (mut runs, mut reported) = (0, String::new());
+    let mut runs = 0;
+    let mut reported = String::new();
     for is_heard in [false, true] {
         for step in 1.. {
             *dying.left.lock().unwrap() = (step, is_heard);

@@ -55,7 +55,8 @@ impl Kubernetes {
             }
             None => None,
         };
-        let (server, room) = (RwLock::new(Some(server)), Arc::clone(room));
+        let server = RwLock::new(Some(server));
+        let room = Arc::clone(room);
         Ok(Self { manager, proxy, server, etcd, kubeconfig, serves: (port, store), port: proxy_port, room })
     }
 
@@ -165,8 +166,10 @@ impl Kubernetes {
 
 /// Starts the store and returns its address.
 fn etcd(room: &Arc<Room>) -> Result<(Process, String), String> {
-    let (client, peer) = (free_port(), free_port());
-    let (client_url, peer_url) = (format!("http://127.0.0.1:{client}"), format!("http://127.0.0.1:{peer}"));
+    let client = free_port();
+    let peer = free_port();
+    let client_url = format!("http://127.0.0.1:{client}");
+    let peer_url = format!("http://127.0.0.1:{peer}");
     let mut etcd = command(room, "etcd")?;
     etcd.arg("--data-dir").arg(room.folder("etcd")).args(["--unsafe-no-fsync", "--log-level=warn"]);
     etcd.args(["--listen-client-urls", &client_url, "--advertise-client-urls", &client_url]);
@@ -243,7 +246,8 @@ fn manager(room: &Arc<Room>, pki: &Path, kubeconfig: &Path) -> Result<Command, S
 /// Writes how a client reaches the cluster.
 fn write_kubeconfig(path: &Path, pki: &Path, port: u16, pair: &Pair) {
     let name = path.file_stem().expect("a file has a name").to_string_lossy().into_owned();
-    let (certificate, key) = (pki.join(format!("{name}-client.crt")), pki.join(format!("{name}-client.key")));
+    let certificate = pki.join(format!("{name}-client.crt"));
+    let key = pki.join(format!("{name}-client.key"));
     std::fs::write(&certificate, &pair.certificate).expect("the folder takes files");
     std::fs::write(&key, &pair.key).expect("the folder takes files");
     let config = json!({

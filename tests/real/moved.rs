@@ -41,7 +41,8 @@ fn folder(case: &str, side: &str, moved: Option<&str>) -> Tree {
 /// Returns what applies both folders of a case, or the one that holds the object.
 fn owners(repository: &Repository<'_>, case: &str, is_after: bool) -> Vec<Value> {
     let [from, to] = ["from", "to"].map(|side| format!("{case}/{side}"));
-    let (mut giver, mut taker) = (kustomization(repository, &from), kustomization(repository, &to));
+    let mut giver = kustomization(repository, &from);
+    let mut taker = kustomization(repository, &to);
     let waits = |folder: &str| json!([{"name": follower(&repository.name, folder)}]);
     match case {
         "kept" => giver["spec"]["prune"] = false.into(),
@@ -106,7 +107,8 @@ fn settle(bed: &Bed, repository: &Repository<'_>, revision: &str) {
 }
 
 pub(crate) fn flux_hands_over_or_recreates_what_the_preview_says(bed: &Bed) {
-    let (cluster, flux) = (bed.kubernetes(), bed.flux());
+    let cluster = bed.kubernetes();
+    let flux = bed.flux();
     for (case, _) in CASES {
         cluster.namespace(&place(case)).unwrap();
     }

@@ -97,7 +97,8 @@ impl Process {
     /// Returns the whole lines of its log from a place on, and moves the place behind them.
     pub(crate) fn lines_from(&self, place: &mut u64) -> Result<String, String> {
         let read = || {
-            let (mut log, mut bytes) = (File::open(&self.log)?, Vec::new());
+            let mut log = File::open(&self.log)?;
+            let mut bytes = Vec::new();
             log.seek(SeekFrom::Start(*place))?;
             log.read_to_end(&mut bytes).map(|_| bytes)
         };

@@ -104,7 +104,8 @@ fn all_have(cluster: &Kubernetes, wanted: &str) {
 }
 
 pub(crate) fn a_new_key_gets_into_each_secret_the_way_the_team_keeps_it(bed: &Bed) {
-    let (cluster, flux) = (bed.kubernetes(), bed.flux());
+    let cluster = bed.kubernetes();
+    let flux = bed.flux();
     if !operator::defined(cluster, "a_new_key_gets_into_each_secret_the_way_the_team_keeps_it") {
         return;
     }

@@ -59,7 +59,9 @@ pub(crate) fn run(tests: &[Test]) -> ExitCode {
     let names: Vec<&String> = words.iter().filter(|word| !word.starts_with('-')).collect();
     let is_named = |test: &&Test| names.is_empty() || names.iter().any(|name| test.name.contains(name.as_str()));
     let chosen: Vec<&Test> = tests.iter().filter(is_named).collect();
-    let (start, bed, net) = (Instant::now(), Bed::new(), net());
+    let start = Instant::now();
+    let bed = Bed::new();
+    let net = net();
     if net == Net::Private && chosen.iter().any(|test| test.needs.contains(&"pxc-operator")) {
         // Who cannot have them is told by the tests that need them.
         let _taken = percona::ports();
@@ -72,7 +74,9 @@ pub(crate) fn run(tests: &[Test]) -> ExitCode {
     }
     drop(bed);
     let count = |wanted: Outcome| outcomes.iter().filter(|(outcome, _)| *outcome == wanted).count();
-    let (passed, failed, skipped) = (count(Outcome::Passed), count(Outcome::Failed), count(Outcome::Skipped));
+    let passed = count(Outcome::Passed);
+    let failed = count(Outcome::Failed);
+    let skipped = count(Outcome::Skipped);
     let verdict = if failed == 0 { "ok" } else { "FAILED" };
     let spent = start.elapsed().as_secs_f64();
     println!("test result: {verdict}. {passed} passed; {failed} failed; {skipped} skipped; finished in {spent:.1}s");
@@ -87,7 +91,8 @@ fn outcomes(bed: &Bed, net: Net, tests: &[&Test]) -> Vec<(Outcome, Duration)> {
     let width = std::thread::available_parallelism().map_or(2, |cores| cores.get().clamp(2, 8));
     let (operated, others): (Vec<&Test>, Vec<&Test>) =
         tests.iter().partition(|test| test.needs.contains(&"pxc-operator"));
-    let (operated, others) = (Mutex::new(operated.into_iter()), Mutex::new(others.into_iter()));
+    let operated = Mutex::new(operated.into_iter());
+    let others = Mutex::new(others.into_iter());
     let done = Mutex::new(Vec::new());
     let work = |waiting: &Mutex<std::vec::IntoIter<&Test>>| {
         while let Some(test) = { waiting.lock().expect("no holder panics").next() } {

@@ -81,7 +81,8 @@ fn seaweed(room: &Room, program: &Command, port: u16, folder: &Path) -> Command 
 }
 
 fn garage(mut server: Command, port: u16, folder: &Path) -> Result<Command, String> {
-    let (file, shown) = (folder.join("garage.toml"), folder.display());
+    let file = folder.join("garage.toml");
+    let shown = folder.display();
     let secret = "5e".repeat(32);
     let text = format!(
         "metadata_dir = '{shown}/meta'\ndata_dir = '{shown}/data'\nreplication_factor = 1\nrpc_secret = '{secret}'\n\

@@ -157,7 +157,8 @@ impl Api {
 /// Returns the path of an object.
 pub(crate) fn path_of(object: &Value) -> String {
     let text = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
-    let (version, kind) = (text("/apiVersion"), text("/kind"));
+    let version = text("/apiVersion");
+    let kind = text("/kind");
     let api = if version == "v1" { "/api/v1".to_owned() } else { format!("/apis/{version}") };
     let known = KINDS.iter().find(|known| known.0 == api && known.2 == kind);
     let plural = known.unwrap_or_else(|| panic!("{version} {kind}")).1;
@@ -307,7 +308,8 @@ fn refusal(state: &State, request: &Request) -> Option<Value> {
 /// Returns what an API server says in place of an object.
 fn status(code: u16, reason: &str, path: &str) -> Value {
     let parts: Vec<&str> = path.split('/').collect();
-    let (name, plural) = (parts[parts.len() - 1], parts[parts.len() - 2]);
+    let name = parts[parts.len() - 1];
+    let plural = parts[parts.len() - 2];
     let group = if parts[1] == "apis" { parts[2] } else { "" };
     json!({
         "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure", "reason": reason, "code": code,
@@ -351,7 +353,8 @@ fn read(reader: &mut BufReader<TcpStream>) -> Option<Request> {
     let mut body = vec![0; length.unwrap_or(0)];
     reader.read_exact(&mut body).ok()?;
     let mut words = line.split(' ');
-    let (method, whole) = (words.next()?.to_owned(), words.next()?);
+    let method = words.next()?.to_owned();
+    let whole = words.next()?;
     let (path, query) = whole.split_once('?').unwrap_or((whole, ""));
     let plain = |text: &str| text.replace("%3D", "=").replace("%2F", "/").replace("%2C", ",");
     let query =

@@ -87,7 +87,8 @@ pub(crate) fn check(command: &Command, run: &Run) {
     let typed = Typed { command, words, run };
     for suggestion in suggestions(run) {
         if let Err(why) = typed.follow(&suggestion) {
-            let (words, text) = (typed.words.join(" "), &suggestion.1);
+            let words = typed.words.join(" ");
+            let text = &suggestion.1;
             panic!("`leeward {words}` printed\n  {text}\nand {why}\n{run:#?}");
         }
     }
@@ -267,7 +268,8 @@ struct Copy {
 impl Copy {
     /// Copies a folder, unless a line was tried in the same state.
     fn of(home: &Path, folder: &Path, line: &str) -> Option<Self> {
-        let (from, below) = (home.to_str()?.to_owned(), folder.strip_prefix(home).ok()?.to_owned());
+        let from = home.to_str()?.to_owned();
+        let below = folder.strip_prefix(home).ok()?.to_owned();
         if !TRIED.lock().unwrap().insert((state(home), line.replace(&from, "HOME"))) {
             return None;
         }

@@ -103,7 +103,8 @@ impl Accumulator<'_> {
             return Err(invalid(format!("there is {count} kustomization file")).at(root));
         };
         let kustomization = self.cache.kustomization(loaded, &self.budget)?;
-        let (root, file) = (root.to_owned(), loaded.path.clone());
+        let root = root.to_owned();
+        let file = loaded.path.clone();
         let chain = above.iter().chain([&root]).cloned().collect();
         Ok(Target { root, chain, file, kustomization, extent: Extent::Whole })
     }

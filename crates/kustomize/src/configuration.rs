@@ -123,7 +123,8 @@ impl Configuration {
 
     /// Returns this configuration with another one merged into it.
     pub(super) fn merged(&self, incoming: &Self, budget: &Budget<'_>) -> Result<Self> {
-        let (mut merged, mut incoming) = (self.clone(), incoming.clone());
+        let mut merged = self.clone();
+        let mut incoming = incoming.clone();
         // Each spec is compared with each.
         let specs = merged.size().saturating_add(incoming.size());
         budget.take(specs.saturating_mul(specs) / COMPARISONS)?;

@@ -102,7 +102,8 @@ impl Walk {
         let wanted = pattern::compile("", value, "")?;
         // The elements of a list of plain values end a path: what follows is not looked at.
         let rest = if name.is_empty() { &[] } else { rest };
-        let (before, count) = (self.found.len(), items(node)?.len());
+        let before = self.found.len();
+        let count = items(node)?.len();
         for at in 0..count {
             if is_matched(&items(node)?[at], name, &wanted)? {
                 self.child(node, at, rest)?;

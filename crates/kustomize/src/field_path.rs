@@ -52,7 +52,8 @@ pub(super) fn at_mut<'a>(node: &'a mut Node, address: &[usize]) -> Option<&'a mu
 
 /// Finds the one place a path leads to.
 pub(super) fn lookup(node: &Node, path: &[String]) -> Result<Option<Address>> {
-    let (mut found, mut address) = (node, Address::new());
+    let mut found = node;
+    let mut address = Address::new();
     for part in path.iter().map(|part| part.trim()).filter(|part| !part.is_empty()) {
         let Some(next) = step(found, part)? else { return Ok(None) };
         let Some(child) = at(found, &[next]) else { return Ok(None) };

@@ -31,7 +31,8 @@ fn by_number(left: &[char], right: &[char], at: usize) -> Ordering {
     let has_zero = left[at] == '0' || right[at] == '0';
     let mut run = left[..at].iter().rev().take_while(|letter| is_digit(**letter));
     let start = i64::from(has_zero && run.any(|digit| *digit != '0'));
-    let (left_number, right_number) = (number(left, at, start), number(right, at, start));
+    let left_number = number(left, at, start);
+    let right_number = number(right, at, start);
     left_number.cmp(&right_number).then(left[at].cmp(&right[at]))
 }
 

@@ -40,7 +40,8 @@ pub(super) fn fix(collection: &mut Collection, references: &[Reference]) -> Resu
     let index = Index::new(collection);
     for (me, object) in index.all.iter().zip(&mut collection.objects) {
         let original = &me.original().gvk;
-        let (namespaces, role) = (service_account_namespaces(object)?, role_of(&object.node));
+        let namespaces = service_account_namespaces(object)?;
+        let role = role_of(&object.node);
         for reference in references {
             for spec in reference.field_specs.iter().filter(|spec| spec.is_for(original)) {
                 let role = role.as_ref().filter(|_| spec.path.ends_with(&["roleRef".to_owned(), "name".to_owned()]));
@@ -109,7 +110,8 @@ fn is_string(node: &Node) -> bool {
 /// The kind a `roleRef` names.
 fn role_of(node: &Node) -> Option<Gvk> {
     let role = node.get("roleRef")?;
-    let (group, kind) = (role.get("apiGroup")?, role.get("kind")?);
+    let group = role.get("apiGroup")?;
+    let kind = role.get("kind")?;
     Some(Gvk { group: group.text().into(), version: Arc::from(""), kind: kind.text().into() })
 }
 
@@ -218,7 +220,8 @@ impl Search<'_> {
 
     /// Whether an object had the name, is of the kind and lives where the referrer can see it.
     fn is_candidate(&self, candidate: &Candidate, name: &str) -> bool {
-        let (me, id) = (&self.me.id, &candidate.id);
+        let me = &self.me.id;
+        let id = &candidate.id;
         let was = |matches: &dyn Fn(&Id) -> bool| candidate.previous.iter().any(matches);
         was(&|id| *id.name == *name)
             && was(&|id| is_selected(id.gvk.parts(), self.target))

@@ -43,7 +43,8 @@ struct Builder<'a> {
 
 /// Returns the first document of `text`, `None` when there is none. No key may be there twice if `is_strict`.
 pub(super) fn document(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> Result<Option<Node>> {
-    let (mut text, mut indented) = (Cow::Borrowed(text), None);
+    let mut text = Cow::Borrowed(text);
+    let mut indented = None;
     for _ in 0..=INDENTED {
         let error = match read(&text, dialect, is_strict, budget)? {
             Ok(document) => return Ok(document),
@@ -63,7 +64,8 @@ fn indent_quoted(text: &str, at: usize) -> Option<String> {
     let (start, _) = text.char_indices().nth(at)?;
     let quote = text[start..].chars().next().filter(|letter| matches!(letter, '"' | '\''))?;
     let column = text[..start].chars().rev().take_while(|letter| *letter != '\n').count();
-    let (mut out, mut is_escaped) = (text[..=start].to_owned(), false);
+    let mut out = text[..=start].to_owned();
+    let mut is_escaped = false;
     let mut rest = text[start + 1..].chars();
     for letter in rest.by_ref() {
         out.push(letter);
@@ -81,7 +83,8 @@ fn indent_quoted(text: &str, at: usize) -> Option<String> {
 
 /// Returns the first document, or why the parser does not take the text.
 fn read(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> Result<Result<Option<Node>, ScanError>> {
-    let (open, anchors) = (Vec::new(), HashMap::new());
+    let open = Vec::new();
+    let anchors = HashMap::new();
     let mut builder = Builder { dialect, is_strict, budget, open, anchors, copied: 0, root: None };
     let mut parser = Parser::new_from_str(text);
     let letters: Vec<char> = text.chars().collect();
@@ -90,7 +93,8 @@ fn read(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> R
             Ok(event) => event,
             Err(error) => return Ok(Err(error)),
         };
-        let (start, end) = (span.start.index(), span.end.index());
+        let start = span.start.index();
+        let end = span.end.index();
         match event {
             Event::DocumentEnd | Event::StreamEnd => break,
             Event::Scalar(mut value, style, anchor, tag) => {

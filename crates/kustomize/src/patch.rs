@@ -92,7 +92,8 @@ impl Accumulator<'_> {
 
     /// Reads `patchesStrategicMerge`; each entry is a patch itself or the path of one.
     pub(super) fn merges(&self, target: &Target) -> Result<Step<'_>> {
-        let (mut patches, entries) = (Vec::new(), &target.kustomization.patches_strategic_merge);
+        let mut patches = Vec::new();
+        let entries = &target.kustomization.patches_strategic_merge;
         for entry in entries {
             if let Some(trees) = self.inline_trees(entry)? {
                 patches.extend(objects(trees, &target.file));
@@ -209,7 +210,9 @@ fn merge(object: &mut Object, patch: &mut Object, budget: &Budget<'_>) -> Result
     if object.has_hint || patch.has_hint {
         return Err(unsupported("a comment that may be a schema hint, in a merge"));
     }
-    let (name, namespace, kind) = (object.name().to_owned(), object.namespace().to_owned(), object.kind().to_owned());
+    let name = object.name().to_owned();
+    let namespace = object.namespace().to_owned();
+    let kind = object.kind().to_owned();
     let [may_rename, may_change_kind] = OPTIONS.map(|(_, note)| patch.annotation(note) == Some(ENABLED));
     if may_rename || may_change_kind {
         object.store_previous_id()?;
@@ -236,7 +239,9 @@ fn dress(patch: &mut Object, target: &Object) -> Result<()> {
     for field in ["labels", "annotations"] {
         patch.set_texts(field, &patch.texts(field))?;
     }
-    let (name, namespace, kind) = (patch.name().to_owned(), patch.namespace().to_owned(), patch.kind().to_owned());
+    let name = patch.name().to_owned();
+    let namespace = patch.namespace().to_owned();
+    let kind = patch.kind().to_owned();
     patch.set_name(&name)?;
     patch.set_namespace(&namespace)?;
     if let Some(map) = patch.node.as_map_mut() {

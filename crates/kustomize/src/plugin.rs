@@ -73,7 +73,8 @@ impl Accumulator<'_> {
     pub(super) fn transform_by_objects(&self, target: &Target, collection: &mut Collection) -> Result<()> {
         for plugin in self.plugins(target, &target.kustomization.transformers)? {
             let transformed = transformer(&plugin).and_then(|(kustomization, configuration)| {
-                let (file, kustomization) = (plugin.origin.clone(), Arc::new(kustomization));
+                let file = plugin.origin.clone();
+                let kustomization = Arc::new(kustomization);
                 let target = Target { file, kustomization, ..target.clone() };
                 self.transform(&target, collection, &configuration)
             });
@@ -95,7 +96,8 @@ fn data_of(plugin: &Object) -> Result<serde_json::Value> {
 /// Returns what a transformer does as a kustomization, and the fields it writes to.
 fn transformer(plugin: &Object) -> Result<(Kustomization, Configuration)> {
     let mut data = data_of(plugin)?;
-    let (mut made, mut configuration) = (Kustomization::default(), Configuration::default());
+    let mut made = Kustomization::default();
+    let mut configuration = Configuration::default();
     if let kind @ ("PatchTransformer" | "PatchJson6902Transformer") = plugin.kind() {
         // The patch has another name in the second one.
         if let Some(text) = data.as_object_mut().and_then(|fields| fields.remove("jsonOp")) {

@@ -8,7 +8,8 @@ use std::sync::LazyLock;
 /// The schemas of fields, by the number of the definition that they are in and their name, which is empty for all others. A
 /// kind has its `apiVersion kind` as name.
 static TABLE: LazyLock<HashMap<(&str, &str), &str>> = LazyLock::new(|| {
-    let (mut table, mut definition) = (HashMap::new(), "");
+    let mut table = HashMap::new();
+    let mut definition = "";
     for line in include_str!("tables/merge_schema.txt").lines() {
         match line.split_once(' ') {
             Some(("D", rest)) => {

@@ -57,10 +57,12 @@ impl Selector {
     /// namespaces may be the original or the current ones.
     pub(super) fn select(&self, collection: &Collection) -> Result<Vec<usize>> {
         let patterns = self.patterns()?;
-        let (name, namespace) = (&patterns.name, &patterns.namespace);
+        let name = &patterns.name;
+        let namespace = &patterns.namespace;
         let has_labels = self.by_labels()?;
         let is_selected = |object: &Object| {
-            let (now, first) = (object.id(), object.original_id());
+            let now = object.id();
+            let first = object.original_id();
             (namespace(first.effective_namespace()) || namespace(now.effective_namespace()))
                 && (name(&first.name) || name(&now.name))
                 && patterns.has_kind(&now)

@@ -54,7 +54,8 @@ impl ObjectReference {
         if self.api_version.is_empty() {
             gvk.version = self.version.as_str().into();
         }
-        let (name, namespace) = (self.name.as_str().into(), self.namespace.as_str().into());
+        let name = self.name.as_str().into();
+        let namespace = self.namespace.as_str().into();
         Id { gvk, name, namespace, is_cluster_scoped: false }
     }
 }
@@ -194,7 +195,8 @@ impl Expander<'_> {
     fn expanded(&self, text: &str) -> Result<(String, Tag)> {
         static REFERENCE: LazyLock<Regex> =
             LazyLock::new(|| Regex::new(r"(?s)\$(?:\(([^)]*)\)|(.))").expect("the pattern is constant"));
-        let (mut out, mut end) = (String::new(), 0);
+        let mut out = String::new();
+        let mut end = 0;
         for found in REFERENCE.captures_iter(text) {
             let whole = found.get_match();
             out.push_str(&text[end..whole.start()]);

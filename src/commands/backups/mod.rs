@@ -100,7 +100,8 @@ fn sizes(lister: &Lister<'_>, all: &[HeldBackup], block: &Backup) -> (Vec<Option
     let mut silent: BTreeMap<&str, Trouble> = BTreeMap::new();
     let mut sizes = Vec::new();
     for held in all {
-        let (backup, storage) = (&held.backup, held.backup.storage.as_str());
+        let backup = &held.backup;
+        let storage = held.backup.storage.as_str();
         let destination = Destination::parse(&backup.destination).filter(|_| !silent.contains_key(storage));
         let list = |at: Destination| -> Result<u64, Trouble> {
             let objects = lister.list(&copy::written(backup, block), &at.path)?;

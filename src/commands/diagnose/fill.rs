@@ -38,7 +38,8 @@ pub(super) fn fill(
     if subject.storage.is_none() {
         subject.storage = storage(&meant, diagnosis);
     }
-    let (action, returns) = (diagnosis.leading.cause.remedy().action(), Return { diagnosis, observed, known });
+    let action = diagnosis.leading.cause.remedy().action();
+    let returns = Return { diagnosis, observed, known };
     if action == Some(Action::Failover) && subject.to.is_none() {
         target(subject, &meant, &returns, &mut filled);
     }

@@ -54,7 +54,8 @@ pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow
         args.evidence.log = vec!["-".into()];
     }
     let args = &args;
-    let (mut subject, git) = (args.subject.clone(), Git::of(&args.probe.repo, args.probe.base.as_deref()));
+    let mut subject = args.subject.clone();
+    let git = Git::of(&args.probe.repo, args.probe.base.as_deref());
     let gathered = gather(args, &git, &mut subject, now)?;
     if is_piped && gathered.evidence.logs.iter().all(|log| log.bytes == 0) {
         return Err(usage("stdin is empty").hint("leeward diagnose --log FILE").into());
@@ -64,7 +65,8 @@ pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow
     doubts.extend(identity_note);
     let diagnosis = placed::diagnosed(args, &git, &subject, &evidence);
     doubts.extend(doubt::other(args, &git, &diagnosis, &mut subject));
-    let (asked, given) = (subject.clone(), &args.evidence);
+    let asked = subject.clone();
+    let given = &args.evidence;
     name(&mut subject, &diagnosis);
     let filled = filled(args, &git, &mut subject, (&diagnosis, evidence.observed.as_ref()));
     if let Some(saver) = saver {
@@ -143,14 +145,16 @@ fn git_clock(
 
 /// Returns whether nothing was given that could be looked at.
 fn is_without_evidence(args: &DiagnoseArgs) -> bool {
-    let (given, probe) = (&args.evidence, &args.probe);
+    let given = &args.evidence;
+    let probe = &args.probe;
     let has_probe = probe.probe.is_some() || (!args.subject.cluster.is_empty() && !probe.no_probe);
     given.log.is_empty() && given.evidence.is_empty() && !has_probe && !live::is_asked(args)
 }
 
 /// Returns everything that there is to look at: what bundles hold, logs that are named, the cluster, what probes said.
 fn gather(args: &DiagnoseArgs, git: &Git<'_>, subject: &mut SubjectArgs, now: Timestamp) -> anyhow::Result<Gathered> {
-    let (given, started) = (&args.evidence, Instant::now());
+    let given = &args.evidence;
+    let started = Instant::now();
     let is_live = live::is_asked(args);
     if args.probe.as_target && args.probe.probe.as_ref().is_none_or(String::is_empty) {
         return Err(usage("`--as-target` needs the URL of a storage").hint("--probe https://HOST:PORT/BUCKET").into());
@@ -216,7 +220,8 @@ fn probed(
 /// # Errors
 /// Refuses the objects of two moments: nobody could tell which of them hold.
 fn bundles(args: &DiagnoseArgs, subject: &mut SubjectArgs) -> anyhow::Result<(Vec<Input>, Option<Snapshot>)> {
-    let (mut inputs, mut snapshots) = (Vec::new(), Vec::new());
+    let mut inputs = Vec::new();
+    let mut snapshots = Vec::new();
     for folder in &args.evidence.evidence {
         let (logs, snapshot) = bundle::open(folder, subject)?;
         inputs.extend(logs);

@@ -36,8 +36,11 @@ pub(super) struct Again {
 impl Again {
     /// Returns how the question of a run is asked again.
     pub(super) fn of(args: &DiagnoseArgs, cluster: Option<&Cluster>, subject: &SubjectArgs) -> Self {
-        let (named, asking, repository) = (typed::subject(subject), typed::asking(args), typed::repository(args));
-        let (url, is_live) = (typed::url(args), super::live::is_asked(args));
+        let named = typed::subject(subject);
+        let asking = typed::asking(args);
+        let repository = typed::repository(args);
+        let url = typed::url(args);
+        let is_live = super::live::is_asked(args);
         let is_named = !subject.cluster.is_empty();
         let place = url.clone().unwrap_or_default();
         let live = (is_live && is_named)
@@ -52,7 +55,8 @@ impl Again {
         let place = url.clone().or_else(|| (!is_named).then(|| PLACE.to_owned())).unwrap_or_default();
         let asked = live.clone().unwrap_or_else(|| format!("leeward diagnose{named}{place}{asking}{repository}"));
         let logs = cluster.filter(|_| is_named).and_then(|cluster| {
-            let (namespace, name) = (cluster.id.namespace.as_ref()?, &cluster.id.name);
+            let namespace = cluster.id.namespace.as_ref()?;
+            let name = &cluster.id.name;
             let labels = format!("percona.com/cluster={name},percona.com/backup-type=xtrabackup");
             let named = typed::subject(&SubjectArgs { storage: args.subject.storage.clone(), ..subject.clone() });
             Some(format!(

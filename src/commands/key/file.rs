@@ -106,7 +106,8 @@ pub(super) fn write(file: &Path, old: &[SecretString], expires: Option<Date>) ->
     let (name, secret) = random.split_at(8);
     let name = name.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
     // MinIO takes access keys of 20 characters, and secret keys of 40.
-    let (access, secret) = (format!("{OURS}{}", &name[..13]), URL_SAFE_NO_PAD.encode(secret));
+    let access = format!("{OURS}{}", &name[..13]);
+    let secret = URL_SAFE_NO_PAD.encode(secret);
     let old = old.iter().map(|key| format!("{OLD}={}\n", key.expose_secret())).collect::<Vec<_>>().concat();
     let expires = expires.map(|day| format!("{EXPIRES}={day}\n")).unwrap_or_default();
     let text = format!("AWS_ACCESS_KEY_ID={access}\nAWS_SECRET_ACCESS_KEY={secret}\n{old}{expires}");

@@ -219,7 +219,8 @@ impl Run<'_> {
 
     /// Returns why something did not come about; a storage without the admin API needs a person.
     fn failure(&self, trouble: Trouble) -> Failure {
-        let (file, storage) = (self.args.credentials.display(), &self.subject.name);
+        let file = self.args.credentials.display();
+        let storage = &self.subject.name;
         match trouble.reason {
             Reason::NotModelled => {
                 let hint =

@@ -196,7 +196,8 @@ fn of_storage(args: &KeyArgs, known: &Known) -> Result<Subject, Failure> {
     let Some(first) = clusters.iter().find(lists) else { return Err(unknown(&name, &clusters)) };
     let endpoint = endpoint_of(first, &name);
     if let Some(other) = clusters.iter().filter(lists).find(|cluster| endpoint_of(cluster, &name) != endpoint) {
-        let (one, other) = (known.shown(&first.id), known.shown(&other.id));
+        let one = known.shown(&first.id);
+        let other = known.shown(&other.id);
         let fact = format!("storage `{name}` of `{one}` is on another endpoint than that of `{other}`");
         return Err(refused(fact).hint(format!("--cluster {}", quoted(&one))));
     }

@@ -152,11 +152,13 @@ mod tests {
     #[test]
     fn reads_objects_lists_and_streams_in_yaml_and_json() {
         let key = |kind: &str, name: &str| (String::new(), kind.to_owned(), Some("a".to_owned()), name.to_owned());
-        let (one, two) = (key("ConfigMap", "one"), key("ConfigMap", "two"));
+        let one = key("ConfigMap", "one");
+        let two = key("ConfigMap", "two");
         let object =
             |name: &str| format!("{{kind: ConfigMap, apiVersion: v1, metadata: {{name: {name}, namespace: a}}}}");
         let want = Ok(vec![one, two]);
-        let (first, second) = (object("one"), object("two"));
+        let first = object("one");
+        let second = object("two");
         assert_eq!(given(&format!("---\n{first}\n---\n{second}\n---\n")), want);
         assert_eq!(given(&format!("apiVersion: v1\nkind: List\nitems: [{first}, {second}]\n")), want);
         let json = |name: &str| format!(r#"{{"kind":"ConfigMap","metadata":{{"name":"{name}","namespace":"a"}}}}"#);

@@ -146,8 +146,8 @@ mod tests {
         assert_eq!(said(flux(json!({})), absent(), absent()), gone);
         assert_eq!(said(flux(json!({})), unread(), absent()), Ok(vec![]));
         assert_eq!(said(flux(json!({"kubeConfig": {"secretRef": {"name": "b"}}})), absent(), absent()), Ok(vec![]));
-        let (local, remote) =
-            (json!({"server": "https://kubernetes.default.svc"}), json!({"server": "https://b.example"}));
+        let local = json!({"server": "https://kubernetes.default.svc"});
+        let remote = json!({"server": "https://b.example"});
         assert_eq!(said(argo(local.clone()), absent(), absent()), gone);
         assert_eq!(said(argo(local), Reading::Found(json!({})), absent()), Ok(vec![]));
         assert_eq!(said(argo(remote.clone()), Reading::Found(json!({})), absent()), gone);
@@ -185,7 +185,8 @@ mod tests {
                 "spec": {"source": {"path": path}, "destination": {"server": server}},
             })
         };
-        let (a, b) = ("https://a.example", "https://b.example");
+        let a = "https://a.example";
+        let b = "https://b.example";
         assert!(seen(&argo("apps/b", a), &argo("apps/a", a), Controller::ArgoCd));
         assert!(seen(&argo("apps/a", b), &argo("apps/a", a), Controller::ArgoCd));
         assert!(!seen(&argo("apps/a", a), &argo("./apps/a", a), Controller::ArgoCd));

@@ -182,7 +182,8 @@ fn place(changed: &mut [Changed], scopes: &BTreeMap<ObjectId, Option<Scope>>) {
     let by_kind: BTreeMap<(&str, &str, &str), Option<Scope>> =
         scopes.iter().map(|(id, scope)| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), *scope)).collect();
     for one in changed {
-        let (before, after) = (one.owner_before.clone(), manifest(one).cloned());
+        let before = one.owner_before.clone();
+        let after = manifest(one).cloned();
         let scope = |id: &ObjectId| match scopes.get(id) {
             Some(scope) => *scope,
             // It was placed before, so its namespace is another than Git's.

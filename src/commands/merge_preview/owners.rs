@@ -14,13 +14,16 @@ type Roots = BTreeMap<RepoPath, Root>;
 
 /// Returns what the approver has to know of who applies a root, before and after, of all roots of the base and the head.
 pub(super) fn findings(path: &RepoPath, (old, new): (&Roots, &Roots)) -> Vec<Finding> {
-    let (before, after, roots) = (old.get(path), new.get(path), new);
+    let before = old.get(path);
+    let after = new.get(path);
+    let roots = new;
     // One that applied another root all along is another cluster's object of the same name.
     let is_taken = |root: &Root, owner: &Owner| {
         applies(root, owner) && !old.get(&root.path).is_some_and(|root| applies(root, owner))
     };
     let owners = |root: Option<&Root>| -> Vec<Owner> { root.into_iter().flat_map(Root::owners).cloned().collect() };
-    let (old, new) = (owners(before), owners(after));
+    let old = owners(before);
+    let new = owners(after);
     let mut findings = Vec::new();
     for owner in &old {
         match new.iter().find(|other| other.is_same(owner)) {
@@ -75,7 +78,8 @@ fn leaves(path: &RepoPath, owner: &Owner) -> Finding {
 /// Says that a change edits the settings by which a root is applied.
 fn changes(path: &RepoPath, before: &Owner, after: &Owner) -> Option<Finding> {
     let fields = |owner: &Owner| owner.manifest.get("spec").and_then(Value::as_object).cloned().unwrap_or_default();
-    let (old, new) = (fields(before), fields(after));
+    let old = fields(before);
+    let new = fields(after);
     let names: BTreeSet<&String> =
         old.keys().chain(new.keys()).filter(|name| old.get(*name) != new.get(*name)).collect();
     let names: Vec<String> = names.into_iter().map(|name| format!("`spec.{name}`")).collect();
@@ -143,7 +147,8 @@ mod tests {
     fn an_owner_of_the_same_name_on_another_cluster_takes_nothing_over() {
         let path = RepoPath::parse("a").unwrap();
         let apps = ("K ns/apps", json!({"spec": {"prune": true}}));
-        let (first, mut second) = (root(from_ref(&apps)), root(from_ref(&apps)));
+        let first = root(from_ref(&apps));
+        let mut second = root(from_ref(&apps));
         second.path = RepoPath::parse("b").unwrap();
         let roots = |roots: &[&Root]| roots.iter().map(|root| (root.path.clone(), (*root).clone())).collect::<Roots>();
         let ids = |old: &[&Root], new: &[&Root]| -> Vec<&str> {

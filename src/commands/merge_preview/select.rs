@@ -32,7 +32,8 @@ pub(super) fn named(changed: &mut Vec<Changed>, names: &[String]) -> Result<Vec<
         let meant = changed.iter().enumerate().filter(|(index, _)| is_meant(*index));
         meant.map(|(_, one)| format!("`{}`", one.deployed.path)).collect()
     };
-    let (beside, left) = (paths(&|index| is_kept[index] && !is_chosen[index]), paths(&|index| !is_kept[index]));
+    let beside = paths(&|index| is_kept[index] && !is_chosen[index]);
+    let left = paths(&|index| !is_kept[index]);
     let mut kept = is_kept.into_iter();
     changed.retain(|_| kept.next().expect("one answer a root"));
     let beside_fact = || format!("also previewed, because objects move between them: {}", beside.join(", "));
@@ -66,7 +67,8 @@ type Key<'a> = (&'a str, &'a str, &'a str);
 
 /// Returns what leaves a root, and what comes to it.
 fn exchanged(changed: &Changed) -> [BTreeSet<Key<'_>>; 2] {
-    let (before, after) = (keys(&changed.deployed.before), keys(&changed.deployed.after));
+    let before = keys(&changed.deployed.before);
+    let after = keys(&changed.deployed.after);
     [before.difference(&after).copied().collect(), after.difference(&before).copied().collect()]
 }
 

@@ -37,7 +37,8 @@ impl Side {
     pub(super) fn of(repository: &Repository, revision: &Base, args: &ChangeArgs) -> anyhow::Result<Self> {
         let tree = repository.tree(&revision.commit)?;
         let paths = tree.walk()?;
-        let (mut roots, mut inputs) = (BTreeMap::new(), BTreeMap::new());
+        let mut roots = BTreeMap::new();
+        let mut inputs = BTreeMap::new();
         for mut root in discovery::deployed(&tree, &paths, &tree.remote_addresses()?)? {
             root.restrictor = args.load_restrictor.map_or(root.restrictor, restrictor);
             inputs.insert(root.path.clone(), read_by(&tree, &root));

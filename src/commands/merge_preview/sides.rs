@@ -63,11 +63,13 @@ pub(super) fn survey<'a>(
     after.align_plain_roots(&before, &repository.tree(&revisions.head.commit)?)?;
     let paths = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
     let (paths, odd) = parsed(&paths);
-    let (mut changing, mut read) = (Vec::new(), BTreeSet::new());
+    let mut changing = Vec::new();
+    let mut read = BTreeSet::new();
     let mut findings: Vec<Finding> = odd.into_iter().collect();
     let roots: BTreeSet<&RepoPath> = before.roots.keys().chain(after.roots.keys()).collect();
     for path in roots {
-        let (old, new) = (before.inputs(path), after.inputs(path));
+        let old = before.inputs(path);
+        let new = after.inputs(path);
         let inputs = match (&old, &new) {
             (Ok(old), Ok(new)) => old.union(new).cloned().collect(),
             _ => BTreeSet::from([path.clone()]),
@@ -192,7 +194,8 @@ impl Sides {
     ) {
         match built {
             Ok((old, new)) => {
-                let (in_base, in_head) = (before.has(path), after.has(path));
+                let in_base = before.has(path);
+                let in_head = after.has(path);
                 let deployed = Deployed { path: path.clone(), before: old, after: new, in_base, in_head };
                 let root = after.roots.get(path).or_else(|| before.roots.get(path));
                 let old = before.roots.get(path);

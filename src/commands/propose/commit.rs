@@ -73,7 +73,8 @@ pub(super) fn propose(
 /// Refuses to merge a base into a branch whose open pull request goes to a different base: the pull request would then
 /// contain all of it. If the forge does not answer, the later step that keeps the pull request says so.
 fn refuse_elsewhere(remote: &Remote<'_>, args: &ProposeArgs, branch: &str, base: &str) -> Result<(), Failure> {
-    let (base, timeout) = (bare(remote, base), args.recovery.repository.builder.timeout);
+    let base = bare(remote, base);
+    let timeout = args.recovery.repository.builder.timeout;
     let forge = project(remote, args.pull.forge).and_then(|project| connect(project, timeout));
     let open = forge.ok().and_then(|forge| forge.open_pull(branch).ok().flatten());
     let Some(pull) = open.filter(|pull| pull.base != base) else { return Ok(()) };

@@ -52,7 +52,8 @@ pub(super) fn publish(
     }
     let branch = args.push.push_to.clone().unwrap_or_else(|| own.clone());
     let publish_mode = if args.push.push_to.is_some() { PublishMode::Straight } else { PublishMode::Branch(remote) };
-    let (mut first, mut last) = (Some(first), None);
+    let mut first = Some(first);
+    let mut last = None;
     let to = Destination { branch: &branch, base: base.as_deref(), tries: TRIES };
     let made = remote.publish(&to, |_| {
         let recovery = match first.take() {

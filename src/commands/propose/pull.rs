@@ -30,7 +30,8 @@ impl Request<'_> {
         let base = bare(self.remote, &self.published.recovery.base.name);
         let is_in_base = self.report.files.is_empty();
         let project = project(self.remote, self.args.pull.forge).inspect_err(|_| {
-            let (branch, remote) = (self.branch, self.remote.name());
+            let branch = self.branch;
+            let remote = self.remote.name();
             let fact = format!("`{branch}` is on `{remote}`; open the pull request there by hand");
             notes.extend((!is_in_base).then_some(fact));
         })?;
@@ -99,7 +100,8 @@ impl Request<'_> {
         if pull.live.is_empty() && self.args.recovery.incident.look.is_none() {
             return None;
         }
-        let (recovery, head) = (&self.args.recovery, self.report.proposal.as_ref());
+        let recovery = &self.args.recovery;
+        let head = self.report.proposal.as_ref();
         let change = ChangeArgs {
             repo: recovery.repository.repo.clone(),
             base: Some(self.published.recovery.base.name.clone()),

@@ -25,7 +25,8 @@ pub(super) fn asked(
     base: &Base,
     args: &StatusArgs,
 ) -> anyhow::Result<Gathered> {
-    let (all, which) = (ids(&gathered.rows).len(), &args.which);
+    let all = ids(&gathered.rows).len();
+    let which = &args.which;
     if let Some(id) = &which.incident {
         refuse_unknown(&gathered.rows, id)?;
     }

@@ -208,7 +208,9 @@ fn replaced(row: &Row, incident: &Incident, backup: &Backup, all: Option<&Vec<In
     };
     let moved = incident.schedules.iter().filter(|_| incident.action != Action::Rotate);
     let replaced = moved.filter_map(|moved| {
-        let (until, now, was) = (row.since?, backup.schedule(&moved.now)?, name(&moved.was));
+        let until = row.since?;
+        let now = backup.schedule(&moved.now)?;
+        let was = name(&moved.was);
         let was = Schedule { name: was, storage: moved.storage_was.clone(), ..now.clone() };
         backup.schedule(&was.name).is_none().then(|| Replaced { was, by: moved.now.clone(), until })
     });
@@ -218,7 +220,8 @@ fn replaced(row: &Row, incident: &Incident, backup: &Backup, all: Option<&Vec<In
 /// Returns why an incident was opened.
 fn cause(incident: Option<&Incident>) -> String {
     let Some(incident) = incident else { return String::new() };
-    let (name, reason) = (incident.cause.name.as_str(), incident.cause.reason.as_str());
+    let name = incident.cause.name.as_str();
+    let reason = incident.cause.reason.as_str();
     let parts = [name, reason].into_iter().skip(usize::from(reason.contains(name)));
     parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": ")
 }

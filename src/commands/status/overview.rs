@@ -25,7 +25,9 @@ pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Time
     // Whatever variables say: nobody waits for a cluster or a forge here.
     let forge = StatusForgeArgs { pr: false, ..args.forge.clone() };
     let args = &StatusArgs { cluster: ClusterArgs::default(), forge, ..args.clone() };
-    let (mut clusters, mut unread, mut ending) = (Vec::new(), Vec::new(), Vec::new());
+    let mut clusters = Vec::new();
+    let mut unread = Vec::new();
+    let mut ending = Vec::new();
     let mut unmanaged = Vec::new();
     let known = read(args, now).and_then(|(report, failure, notes)| {
         if report.incidents.is_empty() {
@@ -78,8 +80,10 @@ struct BaseClusters {
 fn clusters_of(args: &StatusArgs) -> anyhow::Result<BaseClusters> {
     let repository = Repository::open(&args.which.repo)?;
     let base = repository.base(args.which.base.as_deref())?;
-    let (tree, builder) = (repository.tree(&base.commit)?, builder(&args.builder));
-    let (mut clusters, mut unread) = (Vec::new(), Vec::new());
+    let tree = repository.tree(&base.commit)?;
+    let builder = builder(&args.builder);
+    let mut clusters = Vec::new();
+    let mut unread = Vec::new();
     let inventory = SurveyedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
     let unmanaged = inventory.unmanaged.iter().map(|cluster| redact::text(&cluster.to_string())).collect();
     let surveyed = inventory.survey;

@@ -55,7 +55,8 @@ impl Row {
 
     /// Returns the row of an incident.
     pub(super) fn new(incident: Incident, folder: RepoPath, standing: Standing, fact: String) -> Self {
-        let (id, incident) = (incident.id.clone(), Some(incident));
+        let id = incident.id.clone();
+        let incident = Some(incident);
         let reverted = incident.clone().filter(|_| standing == Standing::TakenOut);
         Self { id, incident, folder, standing, fact, proposed: None, superseded_by: None, reverted, since: None }
     }
@@ -64,7 +65,8 @@ impl Row {
     pub(super) fn unreadable(folder: &RepoPath, root: &RepoPath, fact: String) -> Self {
         let below = folder.below(root).unwrap_or_default();
         let id = below.split('/').nth(1).unwrap_or(below).to_owned();
-        let (standing, folder) = (Standing::Unreadable, folder.clone());
+        let standing = Standing::Unreadable;
+        let folder = folder.clone();
         Self {
             id,
             incident: None,

@@ -49,7 +49,8 @@ impl<'a> Search<'a> {
     /// Returns the incidents of the base.
     pub(super) fn standing(&self) -> anyhow::Result<(Vec<Row>, Vec<Finding>)> {
         let tree = self.repository.tree(&self.base.commit)?;
-        let (mut rows, mut findings) = (Vec::new(), Vec::new());
+        let mut rows = Vec::new();
+        let mut findings = Vec::new();
         for file in discovery::incidents(&tree, &tree.walk()?)? {
             let folder = file.path.parent();
             match file.read() {
@@ -126,7 +127,8 @@ impl<'a> Search<'a> {
 
     /// Returns the row of an incident that is on a branch alone.
     fn proposal(&self, index: usize) -> anyhow::Result<Row> {
-        let (incident, proposed) = (&self.branches.open[index].1, self.proposed_by(index)?);
+        let incident = &self.branches.open[index].1;
+        let proposed = self.proposed_by(index)?;
         let folder = RepoPath::parse(&incident.cluster.root)?.join("recovery")?.join(&incident.id)?;
         let (standing, left) = match &proposed.left {
             Some(left) => (Standing::Abandoned, format!(" and {left}")),
@@ -164,7 +166,8 @@ impl<'a> Search<'a> {
             let (Some(incident), Ok(path)) = (Incident::of_bytes(&gone.bytes), RepoPath::parse(&gone.path)) else {
                 continue;
             };
-            let (key, folder) = (key(&incident), path.parent());
+            let key = key(&incident);
+            let folder = path.parent();
             if known.contains(&key) || !placed(&folder, &incident) {
                 continue;
             }

@@ -100,7 +100,8 @@ impl Sites {
             harms.push(harm);
         }
         let broken = rows.iter().zip(harms).filter_map(|(row, harm)| {
-            let (incident, harm) = (row.reverted.as_ref()?, harm?);
+            let incident = row.reverted.as_ref()?;
+            let harm = harm?;
             let is_left = row.standing != Standing::TakenOut;
             Some(Reverted { incident, is_left, cluster: self.shown(incident), harm })
         });
@@ -143,14 +144,16 @@ struct Surveyed<'a> {
 impl<'a> Surveyed<'a> {
     fn read(repository: &'a Repository, base: &Base) -> anyhow::Result<Self> {
         let tree = repository.tree(&base.commit)?;
-        let (paths, remotes) = (tree.walk()?, tree.remote_addresses()?);
+        let paths = tree.walk()?;
+        let remotes = tree.remote_addresses()?;
         let roots = discovery::survey(&tree, &paths, &remotes)?.roots;
         Ok(Self { tree, paths, remotes, roots })
     }
 
     /// Builds one root. It has no clusters if the base no longer has the folder.
     fn clusters(&self, root: &str, args: &StatusArgs, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
-        let (tree, path) = (&self.tree, RepoPath::parse(root)?);
+        let tree = &self.tree;
+        let path = RepoPath::parse(root)?;
         if discovery::resolve(tree, &path)?.is_none() {
             return Ok(Vec::new());
         }

@@ -85,7 +85,8 @@ impl Run<'_> {
 
     /// Returns the storage of a test backup: as named, else the first that a schedule writes to.
     fn storage(&self) -> &str {
-        let (to, backup) = (&self.proposal.homes, &self.site.cluster.backup);
+        let to = &self.proposal.homes;
+        let backup = &self.site.cluster.backup;
         let of_schedule = backup.schedules.iter().map(|schedule| &schedule.storage).find(|name| to.contains(name));
         let first = self.args.backup.storage.as_ref().or(of_schedule).or(to.first());
         first.map(String::as_str).unwrap_or_default()

@@ -54,7 +54,8 @@ impl Use {
 /// # Errors
 /// Refuses links, folders, files that no earlier run wrote, and one file for both; fails where the folder takes no file.
 pub(super) fn look(args: &VerifyArgs) -> anyhow::Result<()> {
-    let (verdict, restores) = (args.wait.verdict_out.as_deref(), args.backup.restore_manifest.as_deref());
+    let verdict = args.wait.verdict_out.as_deref();
+    let restores = args.backup.restore_manifest.as_deref();
     for (file, of) in [(verdict, Use::Verdict), (restores, Use::Restores)] {
         let Some(file) = file else { continue };
         begun(file, of).map(drop).with_context(|| of.context(file))?;

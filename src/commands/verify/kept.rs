@@ -39,7 +39,8 @@ pub(super) fn manifest(run: &Run<'_>, memory: &Memory) -> anyhow::Result<Option<
     if found.is_empty() {
         return Ok(Some(format!("no restore was written to `{}`: no successful backup is known", file.display())));
     }
-    let (name, namespace) = (&run.site.cluster.id.name, &run.site.namespace);
+    let name = &run.site.cluster.id.name;
+    let namespace = &run.site.namespace;
     let bytes = restores(name, namespace, &found)?;
     files::write(file, Use::Restores, bytes)?;
     let of = found.iter().map(|restore| format!("`{}`", restore.backup)).collect::<Vec<_>>().join(" and of ");
@@ -72,7 +73,8 @@ impl Run<'_> {
         let binlogs = self.site.cluster.backup.pitr_on().unwrap_or_default();
         let is_before =
             memory.collector_since.zip(backup.meta.created).is_some_and(|(since, created)| since <= created);
-        let (is_whole, has_time) = (backup.pitr_ready != Some(false), backup.restorable.is_some());
+        let is_whole = backup.pitr_ready != Some(false);
+        let has_time = backup.restorable.is_some();
         let why = match (binlogs.is_empty(), is_before, is_whole && has_time) {
             (true, _, _) => "it is off",
             (_, false, _) => "binlogs are collected only since after this backup, so changes in between may be missing",
@@ -126,7 +128,8 @@ pub(super) fn comment(
     beside: (&mut Answer, &mut StepOutputs),
 ) -> anyhow::Result<()> {
     let marker = Marker::new(&IncidentId::parse(&report.incident)?, report.stage);
-    let (branch, past) = (run.proposal.merged.branch.as_str(), Some((report.base.as_str(), marker)));
+    let branch = run.proposal.merged.branch.as_str();
+    let past = Some((report.base.as_str(), marker));
     let comments = Comments { asked: &run.args.comment, timeout: FORGE, kind: "verify", branch, past };
     comments.keep(run.repository, |limit| report.comments("verify", limit), beside);
     Ok(())

@@ -135,7 +135,8 @@ impl Run<'_> {
     /// Returns whether a commit is known to build the cluster as the base does.
     fn builds_alike(&self, id: &str) -> bool {
         let Some(commit) = self.repository.commit_by_id(id) else { return false };
-        let (args, version) = (&self.args.proposal, self.args.live.operator_version.as_deref());
+        let args = &self.args.proposal;
+        let version = self.args.live.operator_version.as_deref();
         let of = (&commit, &self.proposal.standing.incident.cluster);
         let built = Site::build(self.repository, of, (args, version), &self.builder);
         built.is_ok_and(|site| site.deployed.after == self.site.deployed.after)

@@ -264,7 +264,8 @@ fn refuse_storage(args: &VerifyArgs, proposal: &Proposal) -> Result<(), Failure>
     let known: Vec<&str> = proposal.homes.iter().chain(proposal.left.keys()).map(String::as_str).collect();
     match &args.backup.storage {
         Some(name) if !known.contains(&name.as_str()) => {
-            let (name_shown, known_shown) = (name.escape_debug(), known.join("`, `"));
+            let name_shown = name.escape_debug();
+            let known_shown = known.join("`, `");
             let fact = format!("a backup on `{name_shown}` proves nothing here, only one on `{known_shown}`");
             let nearest = nearest(name, known.iter().copied()).or(known.first().copied());
             Err(refused(fact).hint(format!("--storage {}", quoted(nearest.unwrap_or("NAME")))))

@@ -48,7 +48,8 @@ pub(super) fn command(run: &Run<'_>, look: &Look) -> Option<String> {
 /// Returns the command that proposes the next stage, where there is one.
 fn resume(run: &Run<'_>, look: &Look) -> Option<String> {
     let incident = &run.proposal.standing.incident;
-    let (args, live) = (run.args, &run.args.live);
+    let args = run.args;
+    let live = &run.args.live;
     let has_next = run.proposal.stage == Stage::Protect && incident.has_resume() && incident.stage == Stage::Protect;
     let back = args.backup.storage.as_ref().and_then(|storage| run.proposal.left.get(storage));
     // Binlogs wait beside volumes until a schedule has written a backup at home.

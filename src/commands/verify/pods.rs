@@ -101,14 +101,16 @@ fn is_lasting(cause: Cause) -> bool {
 
 /// Returns the command that has the log read by a person.
 fn read_by_hand(pod: &PodState, container: &str, run: Run) -> Option<String> {
-    let (name, namespace) = (operand(&pod.meta.name)?, operand(&pod.meta.namespace)?);
+    let name = operand(&pod.meta.name)?;
+    let namespace = operand(&pod.meta.namespace)?;
     let previous = if run == Run::Previous { " --previous" } else { "" };
     Some(format!("kubectl logs {name} -n {namespace} -c {container}{previous} | leeward diagnose --log -"))
 }
 
 /// Returns the command that shows the events of a pod.
 fn described(pod: &PodState) -> Option<String> {
-    let (name, namespace) = (operand(&pod.meta.name)?, operand(&pod.meta.namespace)?);
+    let name = operand(&pod.meta.name)?;
+    let namespace = operand(&pod.meta.namespace)?;
     Some(format!("kubectl describe pod {name} -n {namespace}"))
 }
 

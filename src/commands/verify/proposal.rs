@@ -96,7 +96,8 @@ impl Proposal {
         let homes = file.incident.homes();
         let of_cluster = moves.iter().filter(|one| one.cluster.is_same_cluster(&file.incident.cluster));
         let left = of_cluster.flat_map(|one| one.old_homes().into_iter().map(|storage| (storage, one.id.clone())));
-        let (left, first) = (left.collect(), first(&moves, &file.incident));
+        let left = left.collect();
+        let first = first(&moves, &file.incident);
         Ok(Self { base, homes, left, first, standing: file, stage, merged, bounds })
     }
 

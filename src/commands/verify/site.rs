@@ -73,7 +73,8 @@ impl Site {
             refused(format!("the namespace of `{}` is not known", name.name)).hint("`metadata.namespace` in Git")
         })?;
         let objects = vec![object];
-        let (path, before) = (root.path.clone(), objects.clone());
+        let path = root.path.clone();
+        let before = objects.clone();
         let deployed = Deployed { path, before, after: objects, in_base: true, in_head: true };
         let config = config_in(&tree)?.unwrap_or_default();
         let rules = rules(version.map(Version::parse).transpose()?, &config, &cluster)

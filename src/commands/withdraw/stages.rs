@@ -63,7 +63,8 @@ impl Stages {
 
     /// The refusal of a stage that is merged.
     fn is_merged(&self, stage: Stage, (id, base): (&IncidentId, &Base)) -> Failure {
-        let (fact, stage) = (format!("of `{id}` is merged into {}", base.name), stage.word());
+        let fact = format!("of `{id}` is merged into {}", base.name);
+        let stage = stage.word();
         if self.merged < Some(Stage::Failback) {
             return refused(format!("stage {stage} {fact}: only another proposal takes it back"))
                 .hint(format!("leeward propose --incident {id} --stage failback"));

@@ -28,7 +28,8 @@ fn waits_as_long_as_the_forges_own_clock_says() {
 
 #[test]
 fn a_limit_is_told_from_a_token_without_rights() {
-    let (none, seven) = (None, Some(Duration::from_secs(7)));
+    let none = None;
+    let seven = Some(Duration::from_secs(7));
     assert_eq!(limit(403, none, b"{\"message\":\"Resource not accessible by integration\"}"), (false, None));
     assert_eq!(limit(403, seven, b"{}"), (true, seven));
     assert_eq!(limit(403, none, b"You have exceeded a secondary rate limit."), (true, Some(SECONDARY)));

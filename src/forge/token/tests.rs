@@ -26,8 +26,10 @@ const ALL: [(&str, &str); 8] = [
 
 #[test]
 fn each_host_gets_the_token_of_its_own_forge() {
-    let (hub, enterprise, lab, tea) =
-        ("git@github.com:o/r", "git@github.acme.example:o/r", "git@gitlab.acme.example:o/r", "git@codeberg.org:o/r");
+    let hub = "git@github.com:o/r";
+    let enterprise = "git@github.acme.example:o/r";
+    let lab = "git@gitlab.acme.example:o/r";
+    let tea = "git@codeberg.org:o/r";
     assert_eq!(chosen(hub, None, &ALL), "GH_TOKEN");
     assert_eq!(chosen(hub, None, &ALL[1..]), "GITHUB_TOKEN");
     assert_eq!(chosen("git@acme.ghe.com:o/r", None, &ALL), "GH_TOKEN");

@@ -175,7 +175,8 @@ impl RootRecovery<'_> {
             let found = built.objects.iter().find(|built| built.object.id == plan.cluster.carrier.object);
             found.map(|built| (built.text.clone(), secret_values(&built.object.value))).unwrap_or_default()
         };
-        let ((before, mut secrets), (after, more)) = (carrier(&self.root.built.built), carrier(built));
+        let (before, mut secrets) = carrier(&self.root.built.built);
+        let (after, more) = carrier(built);
         secrets.extend(more);
         Activated { method, why: None, before, after, secrets }
     }
@@ -298,7 +299,9 @@ impl RootRecovery<'_> {
         let file = &self.root.kustomization;
         let kustomization = Kustomization::parse(file, &bytes(self.files, file, changes)?)?;
         let text = |field: &str| kustomization.field(field).and_then(Value::as_str).unwrap_or_default().to_owned();
-        let (prefix, suffix, namespace) = (text("namePrefix"), text("nameSuffix"), text("namespace"));
+        let prefix = text("namePrefix");
+        let suffix = text("nameSuffix");
+        let namespace = text("namespace");
         let by = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
         let filled = |text: &str| by.map_or_else(|| text.to_owned(), |by| by.text(text));
         let mut owners = self.root.built.root.owners();

@@ -81,7 +81,8 @@ impl Claim<'_> {
     fn of_something_else(&self, verdict: &VerdictReport) -> Option<String> {
         let incident = self.incident();
         if verdict.incident != incident.id || verdict.opened_at != incident.opened_at {
-            let (id, opened_at) = (one_line(&verdict.incident), one_line(&verdict.opened_at));
+            let id = one_line(&verdict.incident);
+            let opened_at = one_line(&verdict.opened_at);
             let own = format!("`{}` ({})", incident.id, incident.opened_at);
             return Some(format!("is for incident `{id}` ({opened_at}), not for {own}"));
         }
@@ -172,7 +173,8 @@ impl Claim<'_> {
     fn outlived(&self, at: Option<Timestamp>) -> Option<String> {
         let is_asked = self.incident().action == Action::Move && self.incident().moves_binlogs();
         let kept = self.cluster.binlog_expiry.seconds.filter(|_| is_asked)?;
-        let (age, kept) = (self.now.duration_since(at?).as_secs(), kept.cast_signed());
+        let age = self.now.duration_since(at?).as_secs();
+        let kept = kept.cast_signed();
         (age > kept / 2)
             .then(|| format!("is {} old, and the nodes purge binlogs after {}", lasting(age), lasting(kept)))
     }
@@ -208,7 +210,8 @@ fn short(verdict: &VerdictReport) -> Option<String> {
     match verify::missing_for_resume(&checks) {
         Some(MissingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.word())),
         Some(MissingCheck::Says(name, outcome)) => {
-            let (word, fact) = (name.word(), fact(name));
+            let word = name.word();
+            let fact = fact(name);
             Some(match outcome {
                 Outcome::Failed => format!("says that check `{word}` failed: {fact}"),
                 Outcome::Waiting => format!("says that check `{word}` was still waiting: {fact}"),
@@ -217,7 +220,8 @@ fn short(verdict: &VerdictReport) -> Option<String> {
         }
         None => {
             let worst = checks.iter().map(|(_, outcome)| *outcome).max()?;
-            let (said, worst) = (verdict.verdict, worst);
+            let said = verdict.verdict;
+            let worst = worst;
             (said != worst).then(|| format!("says `{}`, but its checks say `{}`", said.word(), worst.word()))
         }
     }

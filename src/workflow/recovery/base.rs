@@ -108,7 +108,8 @@ impl<'a> BaseState<'a> {
         (base, tree): (&'a Base, &'a Tree<'_>),
         (request, builder): (&'a RecoveryRequest, &'a Builder),
     ) -> anyhow::Result<Self> {
-        let (paths, remotes) = (tree.walk()?, tree.remote_addresses()?);
+        let paths = tree.walk()?;
+        let remotes = tree.remote_addresses()?;
         let (config, note) = config(repository, tree, request)?;
         let surveyed = SurveyedTree::read(tree, &paths, &remotes)?;
         let deployed = surveyed.deployed()?;
@@ -392,7 +393,8 @@ fn variable(object: &Object) -> Option<Failure> {
 
 /// Returns the incidents in leeward's folders, and findings about files that only look like incidents.
 fn found(files: &[IncidentFile], roots: &[Root]) -> anyhow::Result<(Vec<FoundIncident>, Vec<Finding>)> {
-    let (mut found, mut strange) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut strange = Vec::new();
     let roots: BTreeSet<&RepoPath> = roots.iter().map(|root| &root.path).collect();
     for file in files {
         let is_near = roots.contains(&file.root);

@@ -74,7 +74,8 @@ fn opened(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> anyho
 /// leaves it. That it was taken out again since changes nothing.
 fn was_squashed(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> anyhow::Result<bool> {
     let Some(fork) = repository.merge_base(tip, &base.commit)? else { return Ok(false) };
-    let (tree, mut wanted) = (repository.tree(tip)?, Vec::new());
+    let tree = repository.tree(tip)?;
+    let mut wanted = Vec::new();
     for path in changed(repository, (&fork, tip), id)? {
         wanted.push((stage(&tree, &path)?, path));
     }

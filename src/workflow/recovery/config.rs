@@ -91,7 +91,8 @@ pub(super) fn own_config_with(repository: &Repository, target: &str) -> Option<P
 fn own_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
     let top = repository.work_tree()?;
     let name = config::FILES.into_iter().find(|name| top.join(name).is_file())?;
-    let (here, path) = (Path::new(name), top.join(name));
+    let here = Path::new(name);
+    let path = top.join(name);
     let is_here = here.canonicalize().is_ok_and(|here| path.canonicalize().is_ok_and(|path| here == path));
     Some((name, if is_here { here.to_owned() } else { path }))
 }

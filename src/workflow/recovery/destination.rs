@@ -38,7 +38,8 @@ pub(super) fn find(state: &BaseState, chosen: &[Choice]) -> Result<Option<String
         return Ok(Some(name));
     }
     let of_type = |wanted: TargetType| fitting(state, chosen, (wanted, &failed));
-    let (s3, volumes) = (of_type(TargetType::S3), of_type(TargetType::Filesystem));
+    let s3 = of_type(TargetType::S3);
+    let volumes = of_type(TargetType::Filesystem);
     // A buffer is for those who ask for one, or have nothing else.
     let (likely, others) = match action {
         Some(Action::Buffer) => (volumes, Vec::new()),
@@ -80,7 +81,8 @@ fn continued(state: &BaseState, chosen: &[Choice], (action, failed): (Option<Act
         is_it && incident.action != Action::Rotate && action.is_none_or(|action| incident.action == action)
     };
     let newest = state.known_incidents().filter(is_continued).max_by(|a, b| a.opened_at.cmp(&b.opened_at))?;
-    let (name, cluster) = (&newest.to.target, state.cluster(&chosen.first()?.cluster)?);
+    let name = &newest.to.target;
+    let cluster = state.cluster(&chosen.first()?.cluster)?;
     let is_in_base = state.incidents_in_base().any(|incident| incident.id == newest.id);
     let is_there = is_in_base || cluster.backup.storages.contains_key(name) || entry(state, cluster, name).is_some();
     is_there.then(|| name.clone())

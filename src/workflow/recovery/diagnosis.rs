@@ -79,7 +79,8 @@ impl Diagnosis {
 
     /// Says that the action is not what the cause calls for.
     pub(super) fn finding(&self, action: Action) -> Option<Finding> {
-        let (cause, sure) = (self.0.leading.cause, self.0.leading.confidence.word());
+        let cause = self.0.leading.cause;
+        let sure = self.0.leading.confidence.word();
         let remedy = cause.remedy();
         let is_called_for = match remedy {
             Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
@@ -111,7 +112,8 @@ impl Diagnosis {
 
 /// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
 pub(super) fn foreign(diagnosis: &Diagnosis, state: &BaseState, chosen: &[Choice]) -> Option<Finding> {
-    let (subject, first) = (&diagnosis.0.subject, chosen.first()?);
+    let subject = &diagnosis.0.subject;
+    let first = chosen.first()?;
     let hint = format!(
         "leeward diagnose --cluster {} --storage {} --format json",
         quoted(&state.shown(&first.cluster)),

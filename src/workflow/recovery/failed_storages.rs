@@ -29,7 +29,8 @@ pub(super) fn left<'a>(state: &BaseState, found: &'a Found) -> Vec<(LeftStorage,
             *last = (*last).max(&incident.opened_at);
         }
     }
-    let (mut known, mut left) = (BTreeSet::new(), Vec::new());
+    let mut known = BTreeSet::new();
+    let mut left = Vec::new();
     let others = found.known.iter().filter(|incident| incident.id != found.id.as_str());
     for incident in others.filter(|incident| incident.action.is_outage()) {
         for name in &incident.from.storages {
@@ -38,7 +39,8 @@ pub(super) fn left<'a>(state: &BaseState, found: &'a Found) -> Vec<(LeftStorage,
             let there = (endpoint, bucket);
             let has_gone_back = moved.get(&there).is_some_and(|last| **last > *incident.opened_at);
             if !has_gone_back && known.insert(there.clone()) {
-                let ((endpoint, bucket), incident_id) = (there, incident.id.clone());
+                let (endpoint, bucket) = there;
+                let incident_id = incident.id.clone();
                 let place = LeftStorage { endpoint, bucket, incident: incident_id, returned: Returned::Unproven };
                 left.push((place, incident));
             }

@@ -153,7 +153,8 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     let mut plan = plan::plan(&asked(request, &found)?, subjects, &state.clusters_except(&ids));
     ineffective.report(&mut plan);
     installations::check_installations(&state, &mut plan)?;
-    let (mut neighbours, mut proven) = (Neighbours::default(), None);
+    let mut neighbours = Neighbours::default();
+    let mut proven = None;
     if !plan.is_refused() {
         neighbours::refuse_applied(&state, &plan)?;
         let (result, plain_findings) = prove_stage(&state, &tree, &unmoved, &mut plan)?;
@@ -336,8 +337,10 @@ fn prove(state: &BaseState, bare: &BaseWithoutIncident, plan: &Plan) -> anyhow::
     for (path, plans) in &roots {
         let mut overlays = Vec::new();
         for (_, cluster) in plans {
-            let (id, incident) = (&cluster.cluster.id, &plan.incident);
-            let (folder, standing) = (bare.folder(id, incident)?, state.standing(incident, id));
+            let id = &cluster.cluster.id;
+            let incident = &plan.incident;
+            let folder = bare.folder(id, incident)?;
+            let standing = state.standing(incident, id);
             overlays.push(Planned { plan: cluster, folder, standing });
         }
         let kustomization = state.kustomization(path)?;
@@ -347,7 +350,8 @@ fn prove(state: &BaseState, bare: &BaseWithoutIncident, plan: &Plan) -> anyhow::
     // A root that others include comes before them: they are rendered on what it became. It has more readers than they.
     ordered.sort_by_key(|root| Reverse(root.n_readers));
     let (included, alone) = ordered.split_at(ordered.partition_point(|root| root.n_readers > 1));
-    let (methods, edges) = (state.request.methods, (state.repository, state.base, state.builder));
+    let methods = state.request.methods;
+    let edges = (state.repository, state.base, state.builder);
     let mut activated = Vec::new();
     for part in included.chunks(1).chain([alone]) {
         let done = at_once(edges, part, |tree, builder, part| {

@@ -86,7 +86,8 @@ impl Outage {
     /// Returns the failed storage of a cluster: the one of that name, else the first in use on the endpoint, else the one
     /// that an open incident moved away from. `None` if the cluster does not back up there.
     pub(super) fn of_cluster(&self, state: &BaseState, cluster: &Cluster) -> Option<String> {
-        let (backup, endpoint) = (&cluster.backup, self.endpoint.as_ref()?);
+        let backup = &cluster.backup;
+        let endpoint = self.endpoint.as_ref()?;
         let is_there = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
         let used = backup.storages.keys().filter(is_there).find(|name| backup.uses(name));
         let named = backup.storages.keys().filter(is_there).find(|name| **name == self.storage);

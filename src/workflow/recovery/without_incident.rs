@@ -59,7 +59,8 @@ impl BaseState<'_> {
     pub(super) fn without_overlays(&mut self, root: &Root) -> Option<ReadRoot> {
         let mut own = self.incidents.iter().filter(|one| one.incident.cluster.root == root.path.as_str()).peekable();
         own.peek()?;
-        let (kustomization, mut changes) = (self.kustomization(&root.path).ok()?, Changes::new());
+        let kustomization = self.kustomization(&root.path).ok()?;
+        let mut changes = Changes::new();
         own.try_for_each(|standing| take_back(standing, &kustomization, self.files, &mut changes)).ok()?;
         let read = self.read_stale_root(root, &changes)?;
         let fact = format!(
@@ -123,7 +124,8 @@ impl BaseState<'_> {
             if earlier.is_empty() || last.stage == Stage::Failback {
                 continue;
             }
-            let (root, kustomization) = (&self.root(&cluster.root)?.root, self.kustomization(&cluster.root)?);
+            let root = &self.root(&cluster.root)?.root;
+            let kustomization = self.kustomization(&cluster.root)?;
             let take = |changes: &mut Changes| {
                 earlier.iter().try_for_each(|one| take_back(one, &kustomization, self.files, changes))
             };

@@ -46,7 +46,8 @@ fn an_incident_remembers_a_target_that_was_typed_inline() {
     let world = shop("1.19.0", BACKUP);
     assert_eq!(moved(&world, "propose", &["--storage", "minio-a"]).code, 0);
     world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    let (patch, kustomization) = ("db/recovery/minio-a-1122/backup-patch.yaml", "db/kustomization.yaml");
+    let patch = "db/recovery/minio-a-1122/backup-patch.yaml";
+    let kustomization = "db/kustomization.yaml";
     let was = world.read(patch);
     world.write(kustomization, "resources: [cr.yaml]\n");
     world.commit("cleaned up");

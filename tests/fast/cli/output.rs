@@ -84,7 +84,8 @@ fn json_is_one_flat_object() {
 /// Asserts that fences are closed and that every row of a table has the columns of its head.
 #[track_caller]
 fn assert_well_formed(markdown: &str) {
-    let (mut fence, mut columns) = (None::<String>, None);
+    let mut fence = None::<String>;
+    let mut columns = None;
     for line in markdown.lines() {
         let ticks: String = line.chars().take_while(|c| *c == '`').collect();
         match &fence {

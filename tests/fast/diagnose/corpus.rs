@@ -83,7 +83,9 @@ fn figures(matrix: &Matrix) -> (usize, usize, usize) {
 
 #[test]
 fn logs_are_taken_for_what_they_are() {
-    let (mut all, mut right, mut crossed) = (0, 0, 0);
+    let mut all = 0;
+    let mut right = 0;
+    let mut crossed = 0;
     for part in PARTS {
         let matrix = matrix(part);
         let figures = figures(&matrix);
@@ -160,7 +162,10 @@ fn pasted(log: &str) -> Vec<(&'static str, String)> {
 
 #[test]
 fn a_pasted_log_names_the_same_cause_or_none() {
-    let (mut all, mut same, mut open, mut other) = (0, 0, 0, Vec::new());
+    let mut all = 0;
+    let mut same = 0;
+    let mut open = 0;
+    let mut other = Vec::new();
     for excerpt in PARTS.iter().flat_map(|part| entries(&folder(part))).flat_map(|cause| entries(&cause)) {
         let Ok(log) = String::from_utf8(std::fs::read(&excerpt).unwrap()) else { continue };
         if log.contains('\0') {

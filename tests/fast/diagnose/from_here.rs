@@ -96,7 +96,8 @@ fn keys_that_nobody_named_rotate_nothing() {
 
 #[test]
 fn nothing_is_sound_that_nobody_wrote_to() {
-    let ((a, _), (b, _)) = (server(Box::new(sound)), server(Box::new(sound)));
+    let (a, _) = server(Box::new(sound));
+    let (b, _) = server(Box::new(sound));
     let world = world(&json!({"minio-a": s3(origin(&a), "a"), "minio-b": s3(origin(&b), "b")}));
     world.write("keys.env", "AWS_ACCESS_KEY_ID=sesame-key\nAWS_SECRET_ACCESS_KEY=sesame-secret\n");
     let ask = |more: &[&str]| {

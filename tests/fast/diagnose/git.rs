@@ -198,9 +198,11 @@ fn a_storage_that_the_evidence_is_not_about_is_not_moved() {
 #[test]
 fn the_folder_in_which_a_command_is_typed_decides_no_cause() {
     let stranger = DEAD.replace("minio.a", "minio.z");
-    let (inside, outside) = (world(&stranger), World::empty());
+    let inside = world(&stranger);
+    let outside = World::empty();
     std::fs::write(outside.top().join("pod.log"), &stranger).unwrap();
-    let (here, there) = (said(&inside, &[]), said(&outside, &[]));
+    let here = said(&inside, &[]);
+    let there = said(&outside, &[]);
     assert_eq!((&here["cause"], &here["confidence"]), (&there["cause"], &there["confidence"]));
     assert_eq!(here["cause"], "EndpointUnreachable");
     assert!(here["notes"][0].as_str().unwrap().contains("has a storage at `minio.z.example:9000`"), "{here}");

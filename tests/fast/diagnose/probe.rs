@@ -36,10 +36,14 @@ pub(crate) fn server(mind: Mind) -> (String, Arc<Mutex<Vec<String>>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("http://{}/pxc-a/c1", listener.local_addr().unwrap());
     let asked = Arc::new(Mutex::new(Vec::new()));
-    let (seen, mind, written) = (Arc::clone(&asked), Arc::new(mind), Arc::new(Mutex::new(Vec::new())));
+    let seen = Arc::clone(&asked);
+    let mind = Arc::new(mind);
+    let written = Arc::new(Mutex::new(Vec::new()));
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            let (seen, mind, written) = (Arc::clone(&seen), Arc::clone(&mind), Arc::clone(&written));
+            let seen = Arc::clone(&seen);
+            let mind = Arc::clone(&mind);
+            let written = Arc::clone(&written);
             std::thread::spawn(move || answer(&stream, &mind, &seen, &written));
         }
     });

@@ -80,7 +80,8 @@ fn keys_that_name_no_storage_are_for_the_one_that_failed() {
         _ if !request.contains(" Authorization") => sound(request),
         _ => (403, "x-minio-error-code: SignatureDoesNotMatch\r\n".to_owned(), String::new()),
     };
-    let ((a, asked_a), (b, asked_b)) = (server(Box::new(refuse)), server(Box::new(sound)));
+    let (a, asked_a) = server(Box::new(refuse));
+    let (b, asked_b) = server(Box::new(sound));
     let world = world(&json!({"minio-a": s3(origin(&a), "a"), "minio-b": s3(origin(&b), "b")}));
     let run = world.leeward_with(&["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"], &KEYS);
     assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");

@@ -22,7 +22,8 @@ fn kubeconfig_of(plugin: &std::path::Path) -> String {
 fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
     let test = "no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment";
     let Some(site) = Site::new(Kind::Gitea, test) else { return };
-    let (bin, log) = (site.repo().join("../bin"), site.repo().join("../log"));
+    let bin = site.repo().join("../bin");
+    let log = site.repo().join("../log");
     std::fs::create_dir_all(&bin).unwrap();
     let record = |name: &str, then: &str| {
         let log = log.display();

@@ -78,7 +78,8 @@ fn a_label_of_the_project_is_not_made_again() {
 
 #[test]
 fn the_pull_request_of_a_pipeline_is_known() {
-    let (hub, lab) = ("https://github.com/o/r", "https://gitlab.com/o/r");
+    let hub = "https://github.com/o/r";
+    let lab = "https://gitlab.com/o/r";
     let of = |url: &str, variables: [(&str, &str); 2]| {
         let project = Project::detect(url, None, &Environment::default()).unwrap();
         Environment::of(variables.map(|(name, value)| (name, value.to_owned()))).pull_request(&project)

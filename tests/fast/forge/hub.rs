@@ -103,7 +103,8 @@ fn label(shop: &mut Shop, request: &Request) -> Play {
     }
     // Six digits without a sign.
     assert!(u32::from_str_radix(body["color"].as_str().unwrap(), 16).is_ok());
-    let (id, name) = (shop.next(), body["name"].as_str().unwrap().to_owned());
+    let id = shop.next();
+    let name = body["name"].as_str().unwrap().to_owned();
     if shop.labels.iter().any(|(_, label)| *label == name) {
         let error = json!({"resource": "Label", "code": "already_exists", "field": "name"});
         return json(422, &json!({"message": "Validation Failed", "errors": [error]}));

@@ -107,7 +107,8 @@ fn a_merged_one_is_no_success_and_says_its_commit() {
 fn of_many_over_several_pages_the_open_one_counts_else_the_newest() {
     for world in World::each() {
         world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-        let (body, number) = (world.pull().body, world.pull().number);
+        let body = world.pull().body;
+        let number = world.pull().number;
         world.change(|shop| {
             let own = shop.pulls.remove(0);
             let old = |number| crate::forge::model::Pull { is_open: false, ..pull(number, "bot", HEAD, &body) };

@@ -64,7 +64,8 @@ fn the_gitlab_job_of_the_readme_proposes_and_tells_the_next_jobs() {
         bash.args(["-eo", "pipefail", "-c", &gitlab_job("propose")]).env("LEEWARD_DOTENV", "leeward.env");
         let run = Run::of(bash.env("STORAGE", "minio-a").env("REASON", REASON));
         assert_eq!(run.code, Some(0), "{run:?}");
-        let (env, tip) = (site.read("leeward.env"), site.there(&["rev-parse", HEAD]));
+        let env = site.read("leeward.env");
+        let tip = site.there(&["rev-parse", HEAD]);
         let number = site.world.pull().number;
         let want = format!(
             "PROPOSAL_BRANCH={HEAD}\nPROPOSAL_COMMIT={tip}\nPROPOSAL_PULL_REQUEST_URL=https://forge/{number}\n\

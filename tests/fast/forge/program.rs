@@ -56,7 +56,8 @@ fn opens_one_pull_request_and_writes_nothing_the_second_time() {
         ] {
             assert!(made.body.contains(part), "{part}: {}", made.body);
         }
-        let (tip, lines) = (site.there(&["rev-parse", HEAD]), site.world.writes());
+        let tip = site.there(&["rev-parse", HEAD]);
+        let lines = site.world.writes();
         assert!(lines.contains(&creating(site.world.kind).to_owned()), "{lines:?}");
         let again = site.propose(&["--format=json"]);
         assert_eq!((again.code, again.stderr.as_str()), (Some(0), ""), "{again:?}");
@@ -103,7 +104,8 @@ fn what_others_push_to_the_base_changes_no_text() {
         std::fs::write(site.repo().join("NOTES.md"), "nothing that is deployed\n").unwrap();
         site.commit("notes");
         site.git(&["push", "-q", "origin", "main"]);
-        let (body, _) = (site.world.pull().body, site.world.writes());
+        let body = site.world.pull().body;
+        let _ = site.world.writes();
         let again = site.propose(&["--format=json"]);
         assert_eq!(pull_of(&again)["operation"], "none", "{again:?}");
         assert_eq!((site.world.pull().body, site.world.writes()), (body, Vec::new()));
@@ -124,7 +126,9 @@ fn another_base_is_not_merged_into_a_branch_whose_pull_request_goes_elsewhere() 
     for site in Site::each("another_base_is_not_merged_into_a_branch_whose_pull_request_goes_elsewhere") {
         with_release(&site, "RELEASE.md");
         site.propose(&[]);
-        let (made, tip, _) = (site.world.pull(), site.there(&["rev-parse", HEAD]), site.world.writes());
+        let made = site.world.pull();
+        let tip = site.there(&["rev-parse", HEAD]);
+        let _ = site.world.writes();
         let number = made.number;
         let run = site.propose(&["--base", "origin/release", "--reason", "it burns"]);
         let want = format!(
@@ -149,7 +153,8 @@ fn a_branch_that_was_planned_on_what_a_base_lacks_does_not_go_there() {
     site.commit("main");
     site.git(&["push", "-q", "origin", "main"]);
     site.propose(&[]);
-    let (tip, _) = (site.there(&["rev-parse", HEAD]), site.world.writes());
+    let tip = site.there(&["rev-parse", HEAD]);
+    let _ = site.world.writes();
     for flags in [&["--base", "origin/release"][..], &["--base", "release", "--reason", "it burns"]] {
         let run = site.propose(flags);
         let want = format!(
@@ -165,7 +170,8 @@ fn a_draft_is_asked_for_in_the_forges_way() {
     for site in Site::each("a_draft_is_asked_for_in_the_forges_way") {
         let run = site.propose(&["--draft", "--format=json"]);
         let made = site.world.pull();
-        let (state, is_draft) = (pull_of(&run)["state"].clone(), made.is_draft);
+        let state = pull_of(&run)["state"].clone();
+        let is_draft = made.is_draft;
         let word = match site.world.kind {
             Kind::GitHub => "",
             Kind::GitLab => "Draft: ",

@@ -82,10 +82,12 @@ impl Server {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let asked = Arc::new(Mutex::new(Vec::new()));
-        let (seen, mind) = (Arc::clone(&asked), Arc::new(mind));
+        let seen = Arc::clone(&asked);
+        let mind = Arc::new(mind);
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (seen, mind) = (Arc::clone(&seen), Arc::clone(&mind));
+                let seen = Arc::clone(&seen);
+                let mind = Arc::clone(&mind);
                 thread::spawn(move || serve(&stream, &mind, &seen));
             }
         });
@@ -130,7 +132,8 @@ fn read(reader: &mut BufReader<TcpStream>) -> Option<Request> {
     let mut lines = reader.by_ref().lines().map_while(Result::ok);
     let line = lines.next()?;
     let mut words = line.split(' ');
-    let (method, target) = (words.next()?.to_owned(), words.next()?);
+    let method = words.next()?.to_owned();
+    let target = words.next()?;
     let (path, query) = target.split_once('?').unwrap_or((target, ""));
     let headers = lines.take_while(|line| !line.is_empty());
     let headers: BTreeMap<String, String> = headers
@@ -139,7 +142,9 @@ fn read(reader: &mut BufReader<TcpStream>) -> Option<Request> {
     let length = headers.get("content-length").map_or(0, |length| length.parse().unwrap());
     let mut body = vec![0; length];
     reader.read_exact(&mut body).ok()?;
-    let (path, query, text) = (path.to_owned(), query.to_owned(), String::from_utf8_lossy(&body).into_owned());
+    let path = path.to_owned();
+    let query = query.to_owned();
+    let text = String::from_utf8_lossy(&body).into_owned();
     Some(Request { method, path, query, headers, body: text, bytes: body })
 }
 

@@ -52,7 +52,8 @@ impl Site {
         let world = World::with_git(kind, move |request| Play::Bytes(serve(&root, request)));
         let site = Self { world, keep };
         copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), &site.repo());
-        let (bare, url) = (site.bare(), site.url());
+        let bare = site.bare();
+        let url = site.url();
         site.git(&["init", "-q", "-b", "main"]);
         site.commit("first");
         site.git(&["init", "-q", "--bare", "-b", "main", bare.to_str().unwrap()]);
@@ -237,12 +238,14 @@ fn serve(root: &Path, request: &Request) -> Vec<u8> {
     command.env("CONTENT_LENGTH", request.bytes.len().to_string()).env("CONTENT_TYPE", header("content-type"));
     command.env("HTTP_CONTENT_ENCODING", header("content-encoding")).env("GIT_PROTOCOL", header("git-protocol"));
     let mut child = command.spawn().unwrap();
-    let (mut stdin, body) = (child.stdin.take().unwrap(), request.bytes.clone());
+    let mut stdin = child.stdin.take().unwrap();
+    let body = request.bytes.clone();
     let feeder = thread::spawn(move || drop(stdin.write_all(&body)));
     let output = child.wait_with_output().unwrap();
     feeder.join().unwrap();
     let at = output.stdout.windows(4).position(|four| four == b"\r\n\r\n").expect("the answer has headers");
-    let (mut head, body) = (String::from_utf8(output.stdout[..at].to_vec()).unwrap(), &output.stdout[at + 4..]);
+    let mut head = String::from_utf8(output.stdout[..at].to_vec()).unwrap();
+    let body = &output.stdout[at + 4..];
     let status = head.lines().find_map(|line| line.strip_prefix("Status: ")).unwrap_or("200 OK").to_owned();
     write!(head, "\r\nConnection: close\r\nContent-Length: {}\r\n\r\n", body.len()).unwrap();
     [format!("HTTP/1.1 {status}\r\n{head}").as_bytes(), body].concat()

@@ -106,7 +106,8 @@ fn labels(shop: &mut Shop, request: &Request) -> Play {
             if let Some(why) = unfit(&body, &["name", "color"], &["description", "exclusive"]) {
                 return shop.blame(request, &why);
             }
-            let (id, name) = (shop.next(), body["name"].as_str().unwrap().to_owned());
+            let id = shop.next();
+            let name = body["name"].as_str().unwrap().to_owned();
             shop.labels.push((id, name.clone()));
             json(201, &json!({"id": id, "name": name}))
         }

@@ -103,7 +103,8 @@ fn says_so_when_the_disk_is_full() {
 #[test]
 fn converges_after_being_killed_at_any_instant() {
     let expected = propose(&Repo::new().open(), "main", &usual()).unwrap().1;
-    let (mut died, mut locked) = (0, 0);
+    let mut died = 0;
+    let mut locked = 0;
     let mut round: u64 = 0;
     // Where a run ends before each of 20 moments, ever earlier ones follow.
     while round < 20 || (died == 0 && round < 60) {

@@ -38,7 +38,8 @@ fn taken(request: &str) -> Answer {
 /// A storage that knows no key until one was made; the first calls that make one are answered with these.
 fn minio(first: Vec<Answer>) -> (World, Arc<AtomicU16>) {
     let made = Arc::new(AtomicU16::new(0));
-    let (seen, failures) = (Arc::clone(&made), u16::try_from(first.len()).unwrap());
+    let seen = Arc::clone(&made);
+    let failures = u16::try_from(first.len()).unwrap();
     let mind = move |request: &str| {
         if request.starts_with(MAKE) {
             let before = seen.fetch_add(1, SeqCst);

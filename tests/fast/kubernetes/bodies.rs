@@ -19,7 +19,9 @@ const HINT: &str = "`server` and `proxy-url` of the cluster in the kubeconfig";
 fn broken() -> Vec<(&'static str, Play, Reason, &'static str)> {
     let html = || "<html>not here</html>".to_owned();
     let answer = |code, media, body: String| Play::Answer(code, media, "", body);
-    let (unknown, away, late) = (Reason::CannotTell, Reason::Unreachable, Reason::TimedOut);
+    let unknown = Reason::CannotTell;
+    let away = Reason::Unreachable;
+    let late = Reason::TimedOut;
     let broke = "the connection to `SERVER` broke before the answer was complete";
     let no_answer = "`SERVER` did not answer completely within 3 s";
     let not_whole = "the answer is not a complete JSON object";

@@ -90,7 +90,8 @@ fn a_version_that_could_not_be_read_is_asked_for_again() {
 #[test]
 fn a_run_without_end_is_a_run() {
     let setting = Setting::of(healthy_but([]));
-    let (deadline, request_timeout) = (Duration::MAX, Duration::MAX);
+    let deadline = Duration::MAX;
+    let request_timeout = Duration::MAX;
     let cluster = Cluster::connect(&Access { deadline, request_timeout, ..setting.access() }).unwrap();
     assert_eq!(cluster.read(&[wanted(&cr_id(), How::Whole)]), [(cr_id(), Reading::Found(cr()))].into());
 }

@@ -58,10 +58,12 @@ impl Server {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let asked = Arc::new(Mutex::new(Vec::new()));
-        let (seen, script) = (Arc::clone(&asked), Arc::new(script));
+        let seen = Arc::clone(&asked);
+        let script = Arc::new(script);
         thread::spawn(move || {
             for stream in listener.incoming().flatten() {
-                let (seen, script) = (Arc::clone(&seen), Arc::clone(&script));
+                let seen = Arc::clone(&seen);
+                let script = Arc::clone(&script);
                 thread::spawn(move || serve(&stream, &script, &seen));
             }
         });

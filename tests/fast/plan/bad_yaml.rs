@@ -205,7 +205,8 @@ fn refuses_a_broken_incident() {
 
 /// Aliases of a wide list: small to write, four million nodes to read.
 fn wide() -> String {
-    let (list, uses) = (vec!["x"; 2_000].join(", "), vec!["*a"; 2_000].join(", "));
+    let list = vec!["x"; 2_000].join(", ");
+    let uses = vec!["*a"; 2_000].join(", ");
     format!("a: &a [{list}]\nb: [{uses}]\n")
 }
 

@@ -10,7 +10,8 @@ const CLUSTERS: usize = 24;
 #[test]
 fn each_root_is_built_three_times_and_a_shared_place_names_few() {
     let world = World::gitops();
-    let (kustomization, flux) = (world.read("clusters/prod-b/pxc/kustomization.yaml"), world.read("flux/pxc-b.yaml"));
+    let kustomization = world.read("clusters/prod-b/pxc/kustomization.yaml");
+    let flux = world.read("flux/pxc-b.yaml");
     for number in 0..CLUSTERS {
         let name = format!("shop{number:02}");
         let own = kustomization.replace("pxc-b", &name).replace("cluster2", &name);

@@ -22,7 +22,8 @@ fn planned(world: &World, args: &[&str]) -> Vec<String> {
 #[test]
 fn takes_short_and_long_names_all_and_all_but() {
     let world = World::gitops();
-    let (a, b) = ("pxc-a/cluster1", "pxc-b/cluster1");
+    let a = "pxc-a/cluster1";
+    let b = "pxc-b/cluster1";
     assert_eq!(planned(&world, &plan(&["--cluster", a])), [a]);
     assert_eq!(planned(&world, &plan(&["--cluster", "clusters/prod-b/pxc:cluster1"])), [b]);
     assert_eq!(planned(&world, &plan(&["--cluster", "clusters/prod-b/pxc/:pxc-b/cluster1"])), [b]);

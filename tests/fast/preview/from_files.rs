@@ -112,7 +112,8 @@ fn a_base_that_is_named_takes_nothing_back_that_it_got_since() {
     world.replace("base/pxc/cluster.yaml", "size: 3", "size: 4");
     world.commit("grow");
     let args = ["--head", BRANCH, "--format", "json"];
-    let (own, named) = (preview(&world, &args), preview(&world, &[&args[..], &["--base", "main"]].concat()));
+    let own = preview(&world, &args);
+    let named = preview(&world, &[&args[..], &["--base", "main"]].concat());
     // Commands name the base as this run did.
     let said = named.stdout.replace(" --base main\"", "\"");
     assert_eq!((named.code, said, named.stderr), (own.code, own.stdout, own.stderr));

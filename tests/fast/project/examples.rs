@@ -110,7 +110,8 @@ fn rendered(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
 #[test]
 fn the_examples_are_what_the_program_renders() {
     for example in &EXAMPLES {
-        let (folder, rendered) = (overlays().join(example.folder), rendered(example));
+        let folder = overlays().join(example.folder);
+        let rendered = rendered(example);
         if variable("LEEWARD_UPDATE").is_some() {
             drop(std::fs::remove_dir_all(&folder));
             for (path, bytes) in &rendered {

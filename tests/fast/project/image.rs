@@ -30,7 +30,8 @@ fn the_files_of_the_image_are_enough_for_its_user() {
         return;
     }
     let world = World::empty();
-    let (folder, root) = (world.top().join("image"), world.top().join("root"));
+    let folder = world.top().join("image");
+    let root = world.top().join("root");
     let mut recipe = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.github/image/rootfs"));
     let made = Run::of(recipe.args([Path::new(env!("CARGO_BIN_EXE_leeward")), &folder]));
     assert_eq!(made.code, 0, "{made:?}");

@@ -71,7 +71,8 @@ fn the_sessions_are_real() {
         if variable("LEEWARD_UPDATE").is_some() && replayed != read(&page) {
             std::fs::write(&page, &replayed).unwrap();
         }
-        let (kept, shown) = (read(&page), page.display());
+        let kept = read(&page);
+        let shown = page.display();
         let differing = kept.lines().zip(replayed.lines()).find(|(kept, run)| kept != run);
         assert_eq!(differing, None, "{shown} (kept, run now): write them with LEEWARD_UPDATE=1");
         assert_eq!(kept.lines().count(), replayed.lines().count(), "{shown}: write the sessions with LEEWARD_UPDATE=1");

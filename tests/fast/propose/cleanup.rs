@@ -85,7 +85,8 @@ fn the_lines_of_the_manifest_say_what_the_overlay_said() {
 #[test]
 fn a_manifest_that_others_read_stays_and_a_patch_says_it() {
     let world = moved(|_| ());
-    let (before, base) = (block(&world), world.read("base/pxc/cluster.yaml"));
+    let before = block(&world);
+    let base = world.read("base/pxc/cluster.yaml");
     let run = clean_up(&world, None, &[]);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
     assert_eq!((block(&world), world.read("base/pxc/cluster.yaml")), (before, base));
@@ -118,7 +119,8 @@ fn old_storages_go_in_a_last_proposal_once_no_backup_is_there() {
 #[test]
 fn backups_come_home_and_every_file_is_as_before() {
     let world = World::gitops();
-    let (before, first) = (block(&world), world.git(&["rev-parse", "HEAD^{tree}"]));
+    let before = block(&world);
+    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
     assert_eq!(
         world.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"]).code,
         0
@@ -171,7 +173,8 @@ fn backups_come_home_over_a_second_storage_that_died() {
     let third = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
     world.write("leeward.yaml", &(world.read("leeward.yaml").trim_end().to_owned() + third));
     world.commit("before");
-    let (before, first) = (block(&world), world.git(&["rev-parse", "HEAD^{tree}"]));
+    let before = block(&world);
+    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
     let cluster = ["--cluster", "pxc-a/cluster1"];
     for (from, to, hour) in [("minio-a", "minio-b", 1), ("minio-b-daily", "minio-c", 2)] {
         let words = ["propose", "--storage", from, "--to", to, "--incident", to];
@@ -200,7 +203,8 @@ fn kept(block: &Value) -> Vec<&Value> {
 #[test]
 fn after_a_buffer_and_a_failover_one_command_brings_all_home() {
     let world = World::gitops();
-    let (before, first) = (block(&world), world.git(&["rev-parse", "HEAD^{tree}"]));
+    let before = block(&world);
+    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
     let merged_at = |hour: u8, words: &[&str]| {
         let now = format!("2026-11-22T0{hour}:00:00Z");
         let words = [&["propose", "--cluster", "pxc-a/cluster1"], words].concat();
@@ -332,7 +336,8 @@ fn nothing_ends_that_was_never_merged() {
 #[test]
 fn new_keys_are_taken_back_and_every_file_is_as_before() {
     let world = World::gitops();
-    let (before, first) = (block(&world), world.git(&["rev-parse", "HEAD^{tree}"]));
+    let before = block(&world);
+    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
     let rotate = ["--action", "rotate", "--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
     for is_renamed in [true, false] {
         let secret: &[&str] = if is_renamed { &["--credentials-secret", "new-keys"] } else { &[] };

@@ -49,7 +49,8 @@ fn a_shallow_clone_needs_the_rest_to_go_on_with_the_branch() {
     world.write("later.md", "the base moved\n");
     world.commit("later");
     world.git(&["push", "-q", "origin", "main"]);
-    let (url, clone) = (format!("file://{}/remote.git", world.top().display()), world.top().join("clone"));
+    let url = format!("file://{}/remote.git", world.top().display());
+    let clone = world.top().join("clone");
     let clone = clone.to_str().unwrap();
     world.git(&["clone", "-q", "--depth", "1", &url, clone]);
     let flags = ["--push", "--repo", clone];
@@ -107,7 +108,8 @@ fn keeps_the_commit_here_where_the_remote_is_gone() {
 #[test]
 fn tells_the_next_steps_of_a_pipeline() {
     let world = remote();
-    let (output, summary) = (world.top().join("output"), world.top().join("summary"));
+    let output = world.top().join("output");
+    let summary = world.top().join("summary");
     let variables = [
         ("GITHUB_OUTPUT", output.to_str().unwrap()),
         ("GITHUB_STEP_SUMMARY", summary.to_str().unwrap()),

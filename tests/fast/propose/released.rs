@@ -12,7 +12,8 @@ const RESUME: &str = "leeward/minio-a-1122/resume";
 
 /// Returns the repository, with the files beside it.
 fn released() -> World {
-    let (world, kept) = (World::empty(), Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released"));
+    let world = World::empty();
+    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released");
     for file in ["diagnosis.json", "verdict.json"] {
         std::fs::copy(kept.join(file), world.top().join(file)).unwrap();
     }

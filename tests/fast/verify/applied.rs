@@ -56,7 +56,8 @@ fn what_is_suspended_waits_for_a_person_and_says_for_what() {
 #[test]
 fn a_build_or_an_apply_that_fails_is_said_at_once_in_the_controller_s_words() {
     let scene = Scene::applied();
-    let (old, new) = (before(&scene), scene.world.git(&["rev-parse", "main"]));
+    let old = before(&scene);
+    let new = scene.world.git(&["rev-parse", "main"]);
     for (reason, message, outcome, says) in [
         (
             "BuildFailed",

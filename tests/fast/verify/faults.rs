@@ -76,8 +76,8 @@ fn the_time_that_is_over_says_what_is_still_missing() {
 fn what_changes_while_it_is_followed_is_seen() {
     let scene = Scene::proposed();
     let merge = scene.merge();
-    let (source, kustomization) =
-        (crate::support::merged_incident::source(&merge), crate::support::merged_incident::kustomization(&merge));
+    let source = crate::support::merged_incident::source(&merge);
+    let kustomization = crate::support::merged_incident::kustomization(&merge);
     let cluster = live(&scene.world, "main");
     let mut looks = 0;
     scene.api.play(move |line, objects| {
@@ -100,7 +100,8 @@ fn what_changes_while_it_is_followed_is_seen() {
 fn a_base_that_takes_the_change_back_meanwhile_ends_the_run() {
     let scene = Scene::applied();
     scene.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
-    let (repo, mut reverted) = (scene.world.repo(), false);
+    let repo = scene.world.repo();
+    let mut reverted = false;
     scene.api.play(move |line, _| {
         if !reverted && line.ends_with("/perconaxtradbclusterbackups") {
             reverted = true;

@@ -37,7 +37,8 @@ fn lease(holder: &str) -> Value {
 fn a_lock_that_another_backup_holds_is_named_with_its_cure() {
     let scene = one_at_a_time();
     assert_eq!(check(&scene, "lock", &[]).1, "passed: no other backup holds the lock");
-    let (backup, lease) = (backup("cron-old", "Running"), lease("cron-old-u-1"));
+    let backup = backup("cron-old", "Running");
+    let lease = lease("cron-old-u-1");
     scene.api.put(backup.clone());
     scene.api.put(lease.clone());
     let want = "waiting: backup `cron-old` on `minio-a` is Running and holds the backup lock, so a new backup has to wait; you can end its Job, but never delete the backup";
@@ -53,7 +54,8 @@ fn a_lock_that_another_backup_holds_is_named_with_its_cure() {
     let followed = "passed: `cron-old` holds the lock itself";
     assert_eq!(check(&scene, "lock", &[]).1, followed, "in the first look too");
     // One that an earlier run made and this one finds again is no other backup.
-    let (mut own, mut lease) = (backup, lease);
+    let mut own = backup;
+    let mut lease = lease;
     own["metadata"]["name"] = "leeward-minio-a-1122-1".into();
     own["metadata"]["labels"] = json!({"leeward/incident": "minio-a-1122", "leeward/stage": "protect"});
     own["metadata"]["creationTimestamp"] = "2026-11-22T10:00:00Z".into();

@@ -221,7 +221,8 @@ fn names_the_commit_that_broke_a_file_of_the_branch() {
 fn a_push_in_the_middle_is_not_taken_along() {
     let (world, _) = published();
     // Somebody pushes after leeward read the branch and before it removes it.
-    let (bare, other) = (world.top().join("remote.git"), world.top().join("other"));
+    let bare = world.top().join("remote.git");
+    let other = world.top().join("other");
     world.git(&["clone", "-q", "-b", BRANCH, bare.to_str().unwrap(), other.to_str().unwrap()]);
     world.git(&["-C", other.to_str().unwrap(), "commit", "-q", "--allow-empty", "-m", "just now"]);
     let theirs = world.git(&["-C", other.to_str().unwrap(), "rev-parse", "HEAD"]);
@@ -250,7 +251,8 @@ fn does_what_it_can_without_a_remote_or_where_that_is_gone() {
     assert!(!is_here(&world));
 
     let (world, commit) = published();
-    let (bare, away) = (world.top().join("remote.git"), world.top().join("away.git"));
+    let bare = world.top().join("remote.git");
+    let away = world.top().join("away.git");
     std::fs::rename(&bare, &away).unwrap();
     let run = world.leeward(&WITHDRAW);
     assert_eq!((run.code, is_here(&world)), (4, false), "{run:?}");

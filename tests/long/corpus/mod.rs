@@ -114,7 +114,8 @@ impl Tally {
 
     /// The share of builds inside the subset that are right, in percent.
     fn share(&self) -> f64 {
-        let (right, all) = (u32::try_from(self.identical).unwrap_or(0), u32::try_from(self.in_subset()).unwrap_or(1));
+        let right = u32::try_from(self.identical).unwrap_or(0);
+        let all = u32::try_from(self.in_subset()).unwrap_or(1);
         100.0 * f64::from(right) / f64::from(all.max(1))
     }
 
@@ -172,7 +173,8 @@ fn builds_real_kustomizations_byte_for_byte() {
     let mut busy = std::time::Duration::ZERO;
     for line in manifest.lines() {
         let entry: serde_json::Value = serde_json::from_str(line).expect("a manifest line is JSON");
-        let (repo, dir) = (entry["repo"].as_str().expect("repo"), entry["dir"].as_str().expect("dir"));
+        let repo = entry["repo"].as_str().expect("repo");
+        let dir = entry["dir"].as_str().expect("dir");
         let packed = folder.join("_expected").join(repo).join(format!("{}.yaml.gz", dir.replace('/', "__")));
         let mut expected = String::new();
         let file = std::fs::File::open(&packed).unwrap_or_else(|error| panic!("{}: {error}", packed.display()));
@@ -198,7 +200,8 @@ fn builds_the_cases_of_kustomize_itself() {
     find_cases(&folder, &mut cases);
     cases.sort();
     let cache = Cache::new();
-    let (mut tally, mut unconfirmed) = (Tally::default(), 0);
+    let mut tally = Tally::default();
+    let mut unconfirmed = 0;
     for case in &cases {
         let name = case.strip_prefix(&folder).expect("a case is below the corpus").display().to_string();
         let text = std::fs::read_to_string(case.join("case.json")).expect("a case is readable");

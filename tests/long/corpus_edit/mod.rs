@@ -41,7 +41,8 @@ fn edits_every_real_kustomization_or_says_why_not() {
 #[test]
 fn takes_two_items_out_of_every_real_kustomization_in_any_order() {
     let Some(files) = real_kustomizations() else { return };
-    let (first, second) = (component("recovery/minio-a-1122"), component("recovery/minio-b-1123"));
+    let first = component("recovery/minio-a-1122");
+    let second = component("recovery/minio-b-1123");
     for (path, bytes) in &files {
         let Ok(one) = insert(bytes, &first) else { continue };
         let both = insert(&one, &second).unwrap();
@@ -123,7 +124,8 @@ fn real_kustomizations() -> Option<Vec<(PathBuf, Vec<u8>)>> {
     let mut folders = vec![real];
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(&folder).unwrap().map(Result::unwrap) {
-            let (path, kind) = (entry.path(), entry.file_type().unwrap());
+            let path = entry.path();
+            let kind = entry.file_type().unwrap();
             if kind.is_dir() {
                 folders.push(path);
             } else if kind.is_file() && NAMES.iter().any(|name| entry.file_name() == *name) {

@@ -96,7 +96,8 @@ fn oracle(test: &str, name: &str) -> Option<String> {
 #[test]
 fn builds_what_kustomize_builds() {
     let test = "builds_what_kustomize_builds";
-    let (first, count) = (setting("LEEWARD_FUZZ_SEED", 1), setting("LEEWARD_FUZZ_CASES", 0));
+    let first = setting("LEEWARD_FUZZ_SEED", 1);
+    let count = setting("LEEWARD_FUZZ_CASES", 0);
     if count == 0 {
         let command = "LEEWARD_FUZZ_CASES=5000 cargo test --release --test long fuzz:: -- --nocapture";
         return crate::support::skip::skip(

@@ -121,7 +121,8 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
 fn arbitrary_bytes_give_a_result_or_an_error() {
     let count: u64 = std::env::var_os("LEEWARD_MUTATIONS").and_then(|text| text.to_str()?.parse().ok()).unwrap_or(3000);
     let seeds = seeds();
-    let (mut built, mut slowest) = (0usize, Duration::ZERO);
+    let mut built = 0usize;
+    let mut slowest = Duration::ZERO;
     let cache = Cache::new();
     for seed in 0..count {
         let mut random = Random(seed);

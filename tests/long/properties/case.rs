@@ -125,7 +125,8 @@ fn root(
     let up = "../".repeat(folder.split('/').filter(|part| !part.is_empty()).count());
     let mut resources = vec![vec![format!("{up}{}", draft.below)]];
     let mut fields = Vec::new();
-    let (prefix, suffix) = (dice.pick(&["", "", "a-"]), dice.pick(&["", "", "-x1"]));
+    let prefix = dice.pick(&["", "", "a-"]);
+    let suffix = dice.pick(&["", "", "-x1"]);
     for (name, value) in [("namePrefix", prefix), ("nameSuffix", suffix), ("namespace", dice.pick(&["", "shop", "db"]))]
     {
         fields.extend((!value.is_empty()).then(|| Field::scalar(name, value)));

@@ -141,7 +141,8 @@ fn holds(case: &Case, proposal: &Proposal, is_resumed: bool) -> Vec<Rung> {
         let overlays = format!("{folder}/recovery/{}/", proposal.incident);
         assert!(path == kustomization || path.starts_with(overlays.trim_start_matches('/')), "`{path}` is not ours");
     }
-    let (before, after) = (Checkout::of(proposal.world, proposal.base), Checkout::of(proposal.world, proposal.tip));
+    let before = Checkout::of(proposal.world, proposal.base);
+    let after = Checkout::of(proposal.world, proposal.tip);
     let claim = Claim { incident: proposal.incident, is_buffer: case.is_buffer, is_resumed };
     let mut rungs = Vec::new();
     for (folder, kustomization) in &case.roots {
@@ -149,7 +150,8 @@ fn holds(case: &Case, proposal: &Proposal, is_resumed: bool) -> Vec<Rung> {
             Some((root, name)) => root == folder && cluster["metadata"]["name"] == name.as_str(),
             None => writes_to_dead(cluster),
         };
-        let (before, after) = (before.build(proposal.world, folder), after.build(proposal.world, folder));
+        let before = before.build(proposal.world, folder);
+        let after = after.build(proposal.world, folder);
         judge(&claim, &before, &after, is_chosen);
         if paths.contains(kustomization) {
             rungs.extend(proposal.check_edit(folder, kustomization));

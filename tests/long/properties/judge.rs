@@ -54,7 +54,8 @@ fn block(claim: &Claim, was: &Value, now: &Value) {
     {
         assert_eq!(value, &now[field], "{field}");
     }
-    let (old, new) = (schedules(was), schedules(now));
+    let old = schedules(was);
+    let new = schedules(now);
     assert_eq!(old.len(), new.len(), "schedules came or went");
     let mut homes = Vec::new();
     for (old, new) in old.iter().zip(new) {
@@ -120,7 +121,8 @@ fn home(claim: &Claim, now: &Value, name: &Value) {
 
 /// Checks point-in-time recovery.
 fn binlogs(claim: &Claim, was: &Value, now: &Value) {
-    let (old, new) = (&was["pitr"], &now["pitr"]);
+    let old = &was["pitr"];
+    let new = &now["pitr"];
     let is_on = old["enabled"] == json!(true);
     let is_dead = is_on && is_dead(was, &old["storageName"]);
     let mut wanted = old.clone();

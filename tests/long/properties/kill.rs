@@ -81,7 +81,8 @@ impl Template {
         let peace = clone(&world);
         let start = Instant::now();
         assert_eq!(peace.leeward(&PROPOSE).code, 0);
-        let (took, new) = (start.elapsed(), tip(&peace).unwrap());
+        let took = start.elapsed();
+        let new = tip(&peace).unwrap();
         assert_ne!(old.as_ref(), Some(&new));
         Self { world, old, new, took }
     }

@@ -37,7 +37,8 @@ impl Played {
     /// Starts the cluster of a repository.
     pub(crate) fn start(world: World) -> Self {
         let binlogs = pod("cluster1-pitr-x", 0, &running("2026-11-21T00:00:00Z"));
-        let (api, shared) = (Api::start(vec![binlogs]), Arc::new(Mutex::new(Shared::default())));
+        let api = Api::start(vec![binlogs]);
+        let shared = Arc::new(Mutex::new(Shared::default()));
         api.log("cluster1-pitr-x", "initializing collector\n");
         let known = Arc::clone(&shared);
         api.play(move |_, objects| operate(objects, &mut known.lock().unwrap()));

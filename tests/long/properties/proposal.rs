@@ -38,7 +38,8 @@ impl Proposal<'_> {
 
     /// Checks the edit of a root's kustomization and returns how the overlays there were activated.
     pub(crate) fn check_edit(&self, root: &str, kustomization: &str) -> Vec<Rung> {
-        let (before, after) = (self.bytes(self.base, kustomization), self.bytes(self.tip, kustomization));
+        let before = self.bytes(self.base, kustomization);
+        let after = self.bytes(self.tip, kustomization);
         assert!(is_subsequence(&before, &after), "{kustomization}: bytes of the user are gone");
         let folder = if root.is_empty() { "recovery/".to_owned() } else { format!("{root}/recovery/") };
         let files = self.world.git(&["ls-tree", "-r", "--name-only", self.tip, "--", &folder]);
@@ -77,7 +78,8 @@ impl Proposal<'_> {
 
 /// Takes overlays out of a kustomization.
 fn taken_back<'a>(file: &[u8], items: impl Iterator<Item = &'a &'a str>) -> (Vec<u8>, Vec<Rung>) {
-    let (mut file, mut rungs) = (file.to_vec(), Vec::new());
+    let mut file = file.to_vec();
+    let mut rungs = Vec::new();
     for item in items {
         let (taken, rung) = match take_back(&file, item).unwrap() {
             Some(taken) => (taken, Rung::Component),

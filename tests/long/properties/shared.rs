@@ -81,7 +81,8 @@ fn case(seed: u64) -> Case {
         ),
     ]);
     let has_owners = !dice.one_in(4);
-    let (mut folders, mut included): (Vec<String>, Vec<String>) = (Vec::new(), Vec::new());
+    let mut folders: Vec<String> = Vec::new();
+    let mut included: Vec<String> = Vec::new();
     for number in 0..2 + dice.roll(3) {
         let folder = format!("{}/r{number}", dice.pick(&["apps", "clusters"]));
         let mut text = String::new();
@@ -208,7 +209,8 @@ fn what_roots_share_changes_for_those_alone_that_are_named() {
         Some(seed) => vec![seed],
         None => (0..number("LEEWARD_LAWS_CASES").unwrap_or(CASES)).collect(),
     };
-    let (mut accepted, mut failed) = (0, Vec::new());
+    let mut accepted = 0;
+    let mut failed = Vec::new();
     for seed in &seeds {
         println!("{test}: LEEWARD_LAWS_SEED={seed}");
         match catch_unwind(AssertUnwindSafe(|| one(&case(*seed)))) {

@@ -75,7 +75,8 @@ impl User {
         }
         world.commit("a third place");
         let played = Played::start(world);
-        let (places, homes) = (BTreeMap::new(), BTreeMap::new());
+        let places = BTreeMap::new();
+        let homes = BTreeMap::new();
         let mut user = Self { played, before: Value::Null, places, homes, log: Vec::new() };
         user.before = user.look();
         let (flags, home, endpoint) = FIRST[state.first];
@@ -150,7 +151,8 @@ impl User {
             assert_eq!(known, storage, "storage `{name}` changed");
         }
         for schedule in backup["schedule"].as_array().unwrap() {
-            let (name, home) = (schedule["name"].as_str().unwrap(), &schedule["storageName"]);
+            let name = schedule["name"].as_str().unwrap();
+            let home = &schedule["storageName"];
             let known = self.homes.entry(name.to_owned()).or_insert_with(|| home.clone());
             assert_eq!(known, home, "schedule `{name}` writes elsewhere under its name");
         }
@@ -219,7 +221,8 @@ fn what_is_printed_leads_home_from_every_state() {
         Some(seed) => seed..seed + 1,
         None => 0..number("LEEWARD_LAWS_STATES").unwrap_or(STATES),
     };
-    let (mut failed, mut lines) = (Vec::new(), 0);
+    let mut failed = Vec::new();
+    let mut lines = 0;
     for seed in seeds.clone() {
         // 29 has no factor in common with the number of states: a short run has some of each kind.
         let state = State::of(usize::try_from(seed).unwrap() * 29 % ALL);

@@ -12,7 +12,8 @@ const CHECKS: [&str; 6] = ["merged", "applied", "intended", "observed", "backup"
 pub(crate) fn verdicts(world: &World, incident: &str) -> Vec<String> {
     let files = world.git(&["ls-files", "*incident.yaml"]);
     let own = files.lines().filter(|path| path.contains(&format!("recovery/{incident}/")));
-    let (checkout, commit) = (Checkout::of(world, "main"), world.git(&["rev-parse", "main"]));
+    let checkout = Checkout::of(world, "main");
+    let commit = world.git(&["rev-parse", "main"]);
     let flags = own.enumerate().flat_map(|(number, path)| {
         let opened: Value = serde_yaml::from_str(&world.read(path)).unwrap();
         let root = opened["cluster"]["root"].as_str().unwrap();
@@ -44,7 +45,8 @@ fn destination(cluster: &Value, built: &Objects, storage: &Value) -> String {
 
 /// Returns the verdict of an incident as it was opened.
 fn verdict(opened: &Value, built: &Objects, commit: &str) -> Value {
-    let (to, cluster) = (&opened["to"], &opened["cluster"]);
+    let to = &opened["to"];
+    let cluster = &opened["cluster"];
     let storage = to["storages"].get(0).unwrap_or(&to["binlogs"]);
     let checks = CHECKS.map(|name| json!({"name": name, "outcome": "passed", "fact": "it did", "hint": null}));
     json!({

@@ -72,7 +72,8 @@ pub(crate) fn old_backups_stay_readable(case: &Case) -> Result<(), String> {
     ensure(lost.is_none(), format!("{lost:?} is gone"))?;
     let is_secret = |object: &&Value| object["kind"] == "ExternalSecret";
     let secrets = |objects: &[Value]| objects.iter().filter(is_secret).cloned().collect::<Vec<_>>();
-    let (was, now) = (secrets(&case.origin.0), secrets(&case.after.0));
+    let was = secrets(&case.origin.0);
+    let now = secrets(&case.after.0);
     ensure(!was.is_empty() && was == now, format!("Secrets were {was:?} and are {now:?}"))
 }
 
@@ -100,7 +101,8 @@ pub(crate) fn names_fit(case: &Case) -> Result<(), String> {
 
 /// An atomic list is replaced as a whole: nothing of it may change that nobody asked for.
 pub(crate) fn schedules_are_as_before(case: &Case) -> Result<(), String> {
-    let (was, now) = (case.origin.schedules(), case.after.schedules());
+    let was = case.origin.schedules();
+    let now = case.after.schedules();
     ensure(was.len() == now.len(), "a schedule came or went")?;
     for (was, now) in was.iter().zip(now) {
         let moves = case.r#move.moves_schedules() && DEAD.contains(&text(&was["storageName"]));
@@ -148,7 +150,8 @@ pub(crate) fn binlogs_are_like_backups(case: &Case) -> Result<(), String> {
 /// Returns whether two crons of the estate meet; they have numbers and stars alone.
 fn meet(a: &str, b: &str) -> bool {
     let fields = |cron: &str| cron.split(' ').map(str::to_owned).collect::<Vec<_>>();
-    let (a, b) = (fields(a), fields(b));
+    let a = fields(a);
+    let b = fields(b);
     // A day of the month and a day of the week fall together sooner or later.
     let same = |index: usize| a[index] == b[index] || a[index] == "*" || b[index] == "*";
     (0..5).all(same)

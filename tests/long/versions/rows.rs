@@ -144,7 +144,8 @@ fn new_entries_are_used(case: &Case) -> Result<(), String> {
 
 /// There is no Deployment and no `CronJob` of backups: nothing but the backup block of the cluster changes.
 fn nothing_else_changes(case: &Case) -> Result<(), String> {
-    let (was, now) = (case.origin.surroundings(), case.after.surroundings());
+    let was = case.origin.surroundings();
+    let now = case.after.surroundings();
     let names = |objects: &BTreeMap<String, Value>| objects.keys().cloned().collect::<Vec<_>>().join(", ");
     ensure(names(&was) == names(&now), format!("objects were {} and are {}", names(&was), names(&now)))?;
     ensure(was == now, "an object outside the backup block differs")

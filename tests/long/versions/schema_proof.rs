@@ -28,8 +28,8 @@ fn sees_what_each_version_drops_in_silence() {
         [&ca, &retention, &prefix].map(|object| faults(crd.schema("v1"), object).join(", "))
     });
     let ca = "/spec/backup/storages/minio-a/s3/caBundle: pruned";
-    let (retention, prefix) =
-        ("/spec/backup/schedule/0/retention: pruned", "/spec/backup/storages/minio-a/s3/prefix: pruned");
+    let retention = "/spec/backup/schedule/0/retention: pruned";
+    let prefix = "/spec/backup/storages/minio-a/s3/prefix: pruned";
     assert_eq!(seen[..6], [[ca, retention, prefix]; 6]);
     assert_eq!(seen[6..], [[ca, "", prefix], ["", "", prefix], ["", "", ""]]);
 }

@@ -92,7 +92,8 @@ fn kubernetes_documents(test: &str) -> Option<PathBuf> {
 
 /// Returns the schemas of the kinds of Kubernetes, and the definitions that they need.
 fn of_kubernetes(folder: &Path) -> (Vec<(ObjectId, Schema)>, Map<String, Value>) {
-    let (mut schemas, mut written) = (Vec::new(), Map::new());
+    let mut schemas = Vec::new();
+    let mut written = Map::new();
     for (group, file, kinds) in &BUILT_IN {
         let text = std::fs::read(folder.join(format!("{file}_openapi.json"))).unwrap();
         let document: Value = serde_json::from_slice(&text).unwrap();

@@ -44,7 +44,8 @@ pub(crate) fn argo_cd_is_told_to_have_applied_our_commit_only_where_it_has(bed: 
     if !operator::defined(bed.kubernetes(), NAME) {
         return;
     }
-    let (argo, repository) = (bed.argo(), bed.gitea().repository(NAME).unwrap());
+    let argo = bed.argo();
+    let repository = bed.gitea().repository(NAME).unwrap();
     for folder in FOLDERS.into_iter().chain([SEVERAL]) {
         bed.kubernetes().namespace(&format!("{NAME}-{folder}")).unwrap();
     }
@@ -138,7 +139,8 @@ fn sync(bed: &Bed, folder: &str, revision: &str) {
 
 /// Lays this over what follows a folder.
 fn patch(bed: &Bed, folder: &str, over: &Value) {
-    let (name, over) = (follower(NAME, folder), over.to_string());
+    let name = follower(NAME, folder);
+    let over = over.to_string();
     let args = ["patch", "-n", "argocd", "application", &name, "--type=merge", "-p", &over];
     bed.kubernetes().kubectl(&args).unwrap();
 }

@@ -30,7 +30,8 @@ pub(crate) fn flux_is_told_to_have_applied_our_commit_only_where_it_has(bed: &Be
     if !operator::defined(bed.kubernetes(), NAME) {
         return;
     }
-    let (flux, repository) = (bed.flux(), bed.gitea().repository(NAME).unwrap());
+    let flux = bed.flux();
+    let repository = bed.gitea().repository(NAME).unwrap();
     for folder in FOLDERS {
         bed.kubernetes().namespace(&format!("{NAME}-{folder}")).unwrap();
     }

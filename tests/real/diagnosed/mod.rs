@@ -40,7 +40,8 @@ pub(crate) fn what_pods_of_failed_backups_log_is_taken_for_what_it_is(bed: &Bed)
         ward.fail(&format!("b{number}"), &spoken_of(&address(number), &corpus(cause, excerpt)));
     }
     for (number, (cause, _)) in CAUSES.iter().enumerate() {
-        let (name, storage) = (format!("b{number}"), format!("s{number}"));
+        let name = format!("b{number}");
+        let storage = format!("s{number}");
         ward.percona.backup(&ward.namespace, &name, "Failed").unwrap();
         let said = ward.diagnosed(&["--storage", &storage]);
         assert_eq!(said.json("/cause"), *cause, "{said:?}");

@@ -43,7 +43,8 @@ impl<'a> Ward<'a> {
         let keys = ["--from-literal=AWS_ACCESS_KEY_ID=a", "--from-literal=AWS_SECRET_ACCESS_KEY=b"];
         percona.cluster.kubectl(&[&secret[..], &keys].concat()).unwrap();
         let mut manifest = yaml::documents(&cluster(&namespace)).unwrap().remove(0);
-        let (one, unsafe_flags) = (json!({"size": 1}), json!({"pxcSize": true, "proxySize": true}));
+        let one = json!({"size": 1});
+        let unsafe_flags = json!({"pxcSize": true, "proxySize": true});
         let over = json!({"pxc": one, "haproxy": one, "unsafeFlags": unsafe_flags, "backup": block});
         merge(&mut manifest["spec"], &over);
         percona.cluster.apply(&manifest.to_string()).unwrap();

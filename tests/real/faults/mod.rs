@@ -34,7 +34,9 @@ pub(crate) fn verify_comes_to_the_right_end_whatever_fails_and_a_rerun_to_a_good
     bed.gitea();
     let failed: Vec<&str> = std::thread::scope(|scope| {
         let start = |(name, show): &Row| {
-            let (name, show, minio) = (*name, *show, &minio);
+            let name = *name;
+            let show = *show;
+            let minio = &minio;
             let row = std::thread::Builder::new().name(name.to_owned());
             (name, row.spawn_scoped(scope, move || show(bed, minio)).unwrap())
         };

@@ -130,8 +130,8 @@ impl<'a> Story<'a> {
 
     /// Lays this over the `spec` of what has Flux apply the folder.
     pub(crate) fn follower(&self, spec: &Value) {
-        let (patch, follower) =
-            (json!({"spec": spec}).to_string(), crate::flux::follower(&self.repository.name, FOLDER));
+        let patch = json!({"spec": spec}).to_string();
+        let follower = crate::flux::follower(&self.repository.name, FOLDER);
         let args = ["patch", "-n", "flux-system", "kustomization", &follower, "--type=merge", "-p", &patch];
         self.bench.percona.cluster.kubectl(&args).unwrap();
     }

@@ -56,7 +56,8 @@ pub(crate) fn lines(
         .collect();
     let line = |(kind, name): (String, String)| {
         let key = (scenario.namespace.clone(), kind.clone(), name.clone());
-        let (was, is) = (before.get(&key), after.get(&key));
+        let was = before.get(&key);
+        let is = after.get(&key);
         let said = find(previews, scenario, (&kind, &name));
         Line {
             folder: scenario.folder.clone(),

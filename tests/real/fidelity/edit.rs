@@ -58,7 +58,8 @@ fn one(bed: &Bed, scenario: &Scenario, edit: &Value) -> Result<(), String> {
 
 /// Makes one object the owner of another.
 fn own(bed: &Bed, scenario: &Scenario, (name, manager): (&str, &str), owner: &str) -> Result<(), String> {
-    let (cluster, owner) = (bed.kubernetes(), &scenario.before[owner]);
+    let cluster = bed.kubernetes();
+    let owner = &scenario.before[owner];
     let owner_name = owner["metadata"]["name"].as_str().unwrap();
     let live = cluster.get(&[&kind(owner), owner_name, "-n", &scenario.namespace])?;
     let reference = json!({
@@ -70,7 +71,8 @@ fn own(bed: &Bed, scenario: &Scenario, (name, manager): (&str, &str), owner: &st
 
 /// Returns the kind of an object as `kubectl` takes it.
 fn kind(object: &Value) -> String {
-    let (version, kind) = (object["apiVersion"].as_str().unwrap(), object["kind"].as_str().unwrap());
+    let version = object["apiVersion"].as_str().unwrap();
+    let kind = object["kind"].as_str().unwrap();
     match version.split_once('/') {
         Some((group, version)) => format!("{kind}.{version}.{group}"),
         None => kind.to_owned(),

@@ -102,7 +102,8 @@ fn preview(bed: &Bed, deployment: &Deployment<'_>, more: &[&str]) -> BTreeMap<St
     let mut leeward = bed.leeward(deployment.repository.folder());
     leeward.args(["preview", "--head", "change", "--format", "json", "--secrets", "keyed-digest"]).args(more);
     let output = leeward.output().unwrap();
-    let (text, said) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    let text = String::from_utf8_lossy(&output.stdout);
+    let said = String::from_utf8_lossy(&output.stderr);
     assert!(matches!(output.status.code(), Some(1 | 4)), "{}\n{text}\n{said}", output.status);
     assert!(!text.contains("canary") && !said.contains("canary"), "a secret is shown");
     let answer: Value = serde_json::from_str(&text).map_err(|error| format!("{error}: {text}{said}")).unwrap();

@@ -17,8 +17,8 @@ pub(crate) fn print(
     witness: &BTreeMap<String, bool>,
 ) {
     let count = |is: &dyn Fn(&Verdict) -> bool| lines.iter().filter(|line| is(&line.predicted)).count();
-    let (equal, open) =
-        (count(&|verdict| *verdict == Verdict::Equal), count(&|verdict| matches!(verdict, Verdict::CannotTell(_))));
+    let equal = count(&|verdict| *verdict == Verdict::Equal);
+    let open = count(&|verdict| matches!(verdict, Verdict::CannotTell(_)));
     let name = way.name();
     println!(
         "{name}: {} scenarios, {} objects: {equal} became what was said, {open} cannot be told, {} became something else",
@@ -54,7 +54,8 @@ fn shown(line: &Line) -> String {
         Verdict::CannotTell(why) => format!("cannot tell ({why})"),
         Verdict::Differs(paths) => format!("DIFFERS at {}", paths.join(", ")),
     };
-    let (predicted, verified) = (word(&line.predicted), word(&line.verified));
+    let predicted = word(&line.predicted);
+    let verified = word(&line.verified);
     if predicted == verified {
         format!("{} {}: {predicted}", line.object, line.action)
     } else {

@@ -20,7 +20,8 @@ use crate::room::until;
 
 pub(crate) fn a_backup_whose_pods_fail_is_tried_again_and_then_failed(bed: &Bed) {
     let bench = Bench::ready(bed, &json!({}));
-    let (percona, namespace) = (bench.percona, &bench.namespace);
+    let percona = bench.percona;
+    let namespace = &bench.namespace;
     bench.back_up("one", "minio");
     let first = percona.pod_of(namespace, "one").unwrap();
     percona.logged(&first, "line one\nline two").unwrap();

@@ -103,7 +103,8 @@ fn row(query: &str) -> Option<Vec<&str>> {
 
 /// Returns the first packet: who this is, and what to mix into the password.
 fn greeting() -> Vec<u8> {
-    let (low, high) = (ABILITIES.to_le_bytes(), ABILITIES.to_le_bytes());
+    let low = ABILITIES.to_le_bytes();
+    let high = ABILITIES.to_le_bytes();
     let mut packet = vec![10];
     packet.extend(VERSION.bytes());
     packet.extend([0, 1, 0, 0, 0]);

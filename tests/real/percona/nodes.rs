@@ -152,7 +152,8 @@ fn node(number: usize) -> serde_json::Value {
 
 /// Starts what gives pods to nodes.
 fn scheduler(room: &Arc<Room>, cluster: &Kubernetes) -> Result<Process, String> {
-    let (config, secure) = (cluster.kubeconfig().display().to_string(), free_port());
+    let config = cluster.kubeconfig().display().to_string();
+    let secure = free_port();
     let mut scheduler = command(room, "kube-scheduler")?;
     scheduler.args([
         &format!("--kubeconfig={config}"),
@@ -168,7 +169,8 @@ fn scheduler(room: &Arc<Room>, cluster: &Kubernetes) -> Result<Process, String> 
 
 /// Starts what plays the nodes.
 fn kwok(room: &Arc<Room>, cluster: &Kubernetes) -> Result<Process, String> {
-    let (pki, own) = (room.folder("pki"), free_port());
+    let pki = room.folder("pki");
+    let own = free_port();
     let mut kwok = command(room, "kwok")?;
     kwok.args([
         &format!("--kubeconfig={}", cluster.kubeconfig().display()),

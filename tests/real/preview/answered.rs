@@ -114,7 +114,8 @@ pub(crate) fn what_only_the_server_fills_in_is_shown_as_a_difference_to_the_pred
     stage.cluster.namespace(FILLED).unwrap();
     stage.cluster.apply(LIMITS).unwrap();
     let port = json!({"port": 3306, "protocol": "TCP", "targetPort": 3306});
-    let (up, down) = (json!({"stabilizationWindowSeconds": 30}), json!({"stabilizationWindowSeconds": 60}));
+    let up = json!({"stabilizationWindowSeconds": 30});
+    let down = json!({"stabilizationWindowSeconds": 60});
     let before = changing(&json!({"ports": [port]}), &json!({"scaleUp": up}));
     let mut open = json!({"type": "NodePort", "ports": [port]});
     open["ports"][0]["nodePort"] = json!(30306);
@@ -132,7 +133,8 @@ pub(crate) fn what_only_the_server_fills_in_is_shown_as_a_difference_to_the_pred
     insta::assert_snapshot!("filled_asked", preview(stage, &change, ("server", "text")).whole());
     stage.deploy(&after);
     for object in objects(&asked) {
-        let (kind, name) = (object["id"]["kind"].as_str().unwrap(), object["id"]["name"].as_str().unwrap());
+        let kind = object["id"]["kind"].as_str().unwrap();
+        let name = object["id"]["name"].as_str().unwrap();
         let differs = object["findings"].to_string().contains("prediction-differs");
         assert_eq!(differs, kind != "HorizontalPodAutoscaler", "{object}");
         let live = stage.cluster.get(&[kind, name, "-n", FILLED]).unwrap();

@@ -53,8 +53,8 @@ fn measure(stage: &Stage, leeward: &Path, clusters: usize, runs: usize) {
     let tree =
         |side: &str| (0..clusters).flat_map(|at| root(&format!("clusters/{at}"), &one(&name, at, side))).collect();
     let change = Change::new(stage.folder(&name), &tree("old"), &tree("new"));
-    let (built, live) =
-        (stage.folder(&format!("{name}-built")).join("all.yaml"), stage.folder(&format!("{name}-live")));
+    let built = stage.folder(&format!("{name}-built")).join("all.yaml");
+    let live = stage.folder(&format!("{name}-live"));
     std::fs::write(&built, build(leeward, change.folder(), clusters)).unwrap();
     let list = stage.cluster.get(&["pxc,configmap", "-n", &name]).unwrap();
     std::fs::write(live.join("live.json"), list.to_string()).unwrap();
@@ -66,12 +66,14 @@ fn measure(stage: &Stage, leeward: &Path, clusters: usize, runs: usize) {
     assert_eq!(said["summary"]["change"], clusters, "{}", said["summary"]);
     let peer = stage.said((contenders[1].command)().arg("-v=6"));
     assert!(peer.answer.matches("+    ").count() >= clusters, "{}", peer.answer);
-    let (asked, peer_asked) = (said["requests"].clone(), peer.aside.matches("\"Response\"").count());
+    let asked = said["requests"].clone();
+    let peer_asked = peer.aside.matches("\"Response\"").count();
     println!("{clusters} clusters, {} objects, {runs} runs in turns", clusters * 3);
     let of_peer = contenders[1].figures();
     for contender in &contenders {
         let (least, middle) = contender.figures();
-        let (times_least, times) = (of_peer.0 / least, of_peer.1 / middle);
+        let times_least = of_peer.0 / least;
+        let times = of_peer.1 / middle;
         println!(
             "  {:<34} min {least:>8.1} ms, median {middle:>8.1} ms; kubectl {times_least:>5.1} x, {times:>5.1} x",
             contender.name
@@ -101,9 +103,12 @@ impl Contender {
 
 /// Returns what is timed: the preview first, then the peer, then the parts of the preview.
 fn contenders(stage: &Stage, leeward: &Path, change: &Change, (built, live): (&Path, &Path)) -> Vec<Contender> {
-    let (kubeconfig, folder) = (stage.cluster.kubeconfig().to_owned(), change.folder().to_owned());
+    let kubeconfig = stage.cluster.kubeconfig().to_owned();
+    let folder = change.folder().to_owned();
     let preview = {
-        let (program, folder, kubeconfig) = (leeward.to_owned(), folder.clone(), kubeconfig.clone());
+        let program = leeward.to_owned();
+        let folder = folder.clone();
+        let kubeconfig = kubeconfig.clone();
         move |more: &[&str]| {
             let mut command = Command::new(&program);
             command.current_dir(&folder).env_clear().env("KUBECONFIG", &kubeconfig);
@@ -112,7 +117,8 @@ fn contenders(stage: &Stage, leeward: &Path, change: &Change, (built, live): (&P
         }
     };
     let kubectl = crate::program::path("kubectl").unwrap();
-    let (built, live) = (built.to_owned(), live.display().to_string());
+    let built = built.to_owned();
+    let live = live.display().to_string();
     let search = crate::process::search_path();
     let diff = move || {
         let mut command = Command::new(&kubectl);
@@ -122,7 +128,9 @@ fn contenders(stage: &Stage, leeward: &Path, change: &Change, (built, live): (&P
             .arg(&built);
         command
     };
-    let (plain, dry, files) = (preview.clone(), preview.clone(), preview);
+    let plain = preview.clone();
+    let dry = preview.clone();
+    let files = preview;
     let contender = |name, command| Contender { name, command, runs: Vec::new(), code: 1 };
     vec![
         contender("leeward preview", Box::new(move || plain(&[]))),

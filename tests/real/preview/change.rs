@@ -74,7 +74,8 @@ pub(crate) fn owners(controller: &str, folder: &str) -> [Value; 2] {
         let metadata = json!({"name": folder, "namespace": folder});
         json!({"apiVersion": version, "kind": kind, "metadata": metadata, "spec": spec})
     };
-    let (url, path) = ("https://git.example/z.git", format!("./{folder}"));
+    let url = "https://git.example/z.git";
+    let path = format!("./{folder}");
     if controller == "flux" {
         let from = json!({"kind": "GitRepository", "name": folder});
         let applied = json!({"path": path, "prune": true, "interval": "1h", "sourceRef": from});

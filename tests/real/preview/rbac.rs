@@ -64,7 +64,8 @@ fn objects(word: &str, side: Side) -> Vec<Value> {
         if at < 4 {
             object["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "flux", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
         } else {
-            let (kind, name) = (object["kind"].as_str().unwrap(), object["metadata"]["name"].as_str().unwrap());
+            let kind = object["kind"].as_str().unwrap();
+            let name = object["metadata"]["name"].as_str().unwrap();
             let group = object["apiVersion"].as_str().unwrap().split('/').next().unwrap();
             object["metadata"]["annotations"]["argocd.argoproj.io/tracking-id"] =
                 format!("argo:{group}/{kind}:pxc/{name}").into();
@@ -176,7 +177,8 @@ pub(crate) fn with_the_shipped_rights_it_shows_everything_and_with_one_less_it_n
     stage.cluster.apply(READ).unwrap();
     stage.deploy(&objects("old", Side::Live));
     stage.deploy(&owners());
-    let (account, change) = (stage.account("ci", "leeward-preview"), change(stage, "shipped-rights"));
+    let account = stage.account("ci", "leeward-preview");
+    let change = change(stage, "shipped-rights");
     insta::assert_snapshot!("read_only", stage.preview_as(&account, &change, &[]).whole());
     read_less(stage, &account, &change);
     secrets(stage, &account, &change);

@@ -77,7 +77,8 @@ pub(crate) fn the_embedded_tables_are_what_the_server_says_of_each_kind(bed: &Be
         kinds_here.extend(BUILT_IN.map(|(group, kind)| id(group, "v1", kind)));
     }
     for id in kinds_here {
-        let (said, embedded) = (said(&stage.cluster, &id), Schema::embedded(&id, OPERATOR).unwrap());
+        let said = said(&stage.cluster, &id);
+        let embedded = Schema::embedded(&id, OPERATOR).unwrap();
         let mut places = 0;
         assert_eq!(differing(&id.kind, &embedded.root, &said.root, &mut places), None);
         assert!(places > 5, "{id}: {places} places");

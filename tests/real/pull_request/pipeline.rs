@@ -11,7 +11,8 @@ pub(crate) fn the_actions_of_the_readme_propose_and_comment(bed: &Bed) {
     let act = |action: &str, inputs: &[(&str, &str)], folder: &std::path::Path, reference: &str| {
         let origin = bed.gitea().origin();
         let mut bash = leeward(bed, folder, None, &[]);
-        let (name, now) = ("LEEWARD_NOW", "2026-11-22T10:00:00Z");
+        let name = "LEEWARD_NOW";
+        let now = "2026-11-22T10:00:00Z";
         let mut shell = bed.tool("bash");
         shell.current_dir(folder).envs(bash.get_envs().filter_map(|(key, value)| Some((key, value?)))).env(name, now);
         bash = shell;

@@ -36,7 +36,8 @@ pub(crate) fn a_forge_that_is_started_again_in_the_middle_ends_with_one(bed: &Be
         ended(&runs.join().unwrap())
     });
     // Whoever waits long enough opens it; whoever does not says so and keeps the branch.
-    let (code, pushed) = (first.0, &first.1["proposal"]["pushed"]);
+    let code = first.0;
+    let pushed = &first.1["proposal"]["pushed"];
     assert!(code == Some(0) || code == Some(4) && pushed == true && first.2.contains("hint: "), "{first:?}");
     let again = ended(&leeward(bed, &folder, Some(&token), &args).output().unwrap());
     let want = if code == Some(0) { "none" } else { "created" };
@@ -47,7 +48,8 @@ pub(crate) fn a_forge_that_is_started_again_in_the_middle_ends_with_one(bed: &Be
 }
 
 pub(crate) fn of_several_remotes_the_named_one_gets_it(bed: &Bed) {
-    let (first, second) = (gitops(bed.gitea(), "pull-first"), bed.gitea().repository("pull-second").unwrap());
+    let first = gitops(bed.gitea(), "pull-first");
+    let second = bed.gitea().repository("pull-second").unwrap();
     let url = second.git(&["remote", "get-url", "origin"]).unwrap();
     first.git(&["remote", "add", "second", &url]).unwrap();
     first.git(&["push", "-q", "second", "main"]).unwrap();

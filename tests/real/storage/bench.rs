@@ -63,7 +63,8 @@ pub(crate) fn a_diagnosis_is_timed_beside_the_runbook(bed: &Bed) {
 
 /// Plays a backup that fails since its keys are wrong, and returns the pod that says so.
 fn failed(bench: &Bench<'_>) -> String {
-    let (percona, namespace) = (bench.percona, &bench.namespace);
+    let percona = bench.percona;
+    let namespace = &bench.namespace;
     let keys = json!({
         "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": namespace},
         "stringData": {"AWS_ACCESS_KEY_ID": KEY[0], "AWS_SECRET_ACCESS_KEY": WRONG},
@@ -88,16 +89,22 @@ fn failed(bench: &Bench<'_>) -> String {
 
 /// Returns what is timed.
 fn contenders(minio: &Minio, bench: &Bench<'_>, pod: &str, leeward: &Path) -> Vec<Contender> {
-    let (bed, namespace) = (bench.bed, &bench.namespace);
+    let bed = bench.bed;
+    let namespace = &bench.namespace;
     let folder = |keys: &[&str; 2]| Case::new(bed, "a benchmark", &minio.endpoint()).keys(keys).prepared();
-    let (wrong, right) = (folder(&[KEY[0], WRONG]), folder(&KEY));
+    let wrong = folder(&[KEY[0], WRONG]);
+    let right = folder(&KEY);
     large(&right.join("large.log"));
     let host = minio.endpoint().replace("http://", &format!("http://{}:{WRONG}@", KEY[0]));
-    let (home, search) = (bed.folder("storage-bench-home"), crate::process::search_path());
+    let home = bed.folder("storage-bench-home");
+    let search = crate::process::search_path();
     let kubeconfig = bench.percona.cluster.kubeconfig().to_owned();
     let contender = |name, folder: &Path, line: String, says| {
-        let (folder, home, kubeconfig) = (folder.to_owned(), home.clone(), kubeconfig.clone());
-        let (search, host) = (search.clone(), host.clone());
+        let folder = folder.to_owned();
+        let home = home.clone();
+        let kubeconfig = kubeconfig.clone();
+        let search = search.clone();
+        let host = host.clone();
         let command = move || {
             let mut shell = Command::new("sh");
             shell.args(["-c", &line]).current_dir(&folder).env_clear().env("PATH", &search).env("HOME", &home);
@@ -106,8 +113,11 @@ fn contenders(minio: &Minio, bench: &Bench<'_>, pod: &str, leeward: &Path) -> Ve
         };
         Contender { name, command: Box::new(command), says, runs: Vec::new() }
     };
-    let (kubectl, mc) = (program::path("kubectl").unwrap(), program::path("mc").unwrap());
-    let (kubectl, mc, leeward) = (kubectl.display(), mc.display(), leeward.display());
+    let kubectl = program::path("kubectl").unwrap();
+    let mc = program::path("mc").unwrap();
+    let kubectl = kubectl.display();
+    let mc = mc.display();
+    let leeward = leeward.display();
     let runbook = format!(
         "{kubectl} logs -n {namespace} {pod}; {mc} --quiet ls it/{BUCKET}/c1/; {kubectl} get secret -n {namespace} keys -o yaml"
     );

@@ -105,7 +105,8 @@ impl<'a> Case<'a> {
     pub(crate) fn is(self, cause: &str, calls_for: &str) -> Said {
         let said = self.run();
         let of = |field: &str| said.json[field].as_str().unwrap_or("-").to_owned();
-        let (took, what) = (said.took.as_millis(), self.what);
+        let took = said.took.as_millis();
+        let what = self.what;
         println!("  {what}: {} ({}), {}, in {took} ms", of("cause"), of("confidence"), of("calls_for"));
         assert_eq!((of("cause").as_str(), of("calls_for").as_str()), (cause, calls_for), "{what}: {}", said.log);
         let next = of("next");
@@ -148,7 +149,8 @@ impl<'a> Case<'a> {
         let begun = Instant::now();
         let output = command.output().unwrap();
         let took = begun.elapsed();
-        let (stdout, stderr) = (String::from_utf8(output.stdout).unwrap(), String::from_utf8(output.stderr).unwrap());
+        let stdout = String::from_utf8(output.stdout).unwrap();
+        let stderr = String::from_utf8(output.stderr).unwrap();
         assert!(!format!("{stdout}{stderr}").contains("sesame"), "{}: {stdout}{stderr}", self.what);
         let json = serde_json::from_str(&stdout).unwrap_or_else(|why| panic!("{}: {why}: {stdout}{stderr}", self.what));
         let log = std::fs::read_to_string(folder.join("bundle/logs/01.log")).unwrap_or_default();

@@ -29,7 +29,8 @@ impl Asked {
         let right = [ROOT, ROOT_SECRET];
         let ask = |bucket: &str, keys, region| diagnosed(bed, &format!("{}/{bucket}", store.endpoint()), keys, region);
         let found = |region| ask(BUCKET, right, region)["target"]["region"].as_str().unwrap().to_owned();
-        let (without, other) = (found(None), found(Some(OF_AWS)));
+        let without = found(None);
+        let other = found(Some(OF_AWS));
         let region = if without == other { "its own" } else { "any" };
         assert!(region == "its own" || other == OF_AWS, "{name}: `{without}` and `{other}`");
         let takes = takes(&ask(BUCKET, right, Some(&other)));

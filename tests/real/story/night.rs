@@ -24,7 +24,8 @@ impl Scene<'_> {
 
     /// Plays a backup on A that fails, every pod of it, since nobody answers there.
     pub(super) fn bad_night(&self, name: &str) {
-        let (percona, namespace) = (self.bench.percona, &self.bench.namespace);
+        let percona = self.bench.percona;
+        let namespace = &self.bench.namespace;
         self.bench.back_up(name, "minio-a");
         let endpoint = self.a.endpoint();
         let lines = format!(
@@ -60,7 +61,8 @@ impl Scene<'_> {
 
     /// Does so with a backup on one of the storages.
     pub(super) fn verified_at(&self, minio: &Minio, more: &[&str]) -> (Value, String) {
-        let (kept, restores) = (self.verdict(), self.file("restores.yaml").display().to_string());
+        let kept = self.verdict();
+        let restores = self.file("restores.yaml").display().to_string();
         let words = ["verify", "--test-backup", "--secrets", "values", "--timeout", "240", "--format", "json"];
         let before = self.bench.backups();
         let mut verify =
@@ -90,7 +92,8 @@ impl Scene<'_> {
 
     /// Plays what a running backup's Job uploads to a storage: where its own variables say.
     pub(super) fn uploaded(&self, minio: &Minio, name: &str) -> String {
-        let (percona, namespace) = (self.bench.percona, &self.bench.namespace);
+        let percona = self.bench.percona;
+        let namespace = &self.bench.namespace;
         let pod = percona.pod_of(namespace, name).unwrap();
         let variables = pod["spec"]["containers"][0]["env"].as_array().unwrap();
         let value = |name: &str| {

@@ -39,7 +39,8 @@ pub(crate) fn the_operator_prunes_no_good_backup_too_many_at_any_stage(bed: &Bed
     let scene = Scene::set(bed, ["pruned-a", "pruned-b"], Setup::default(), &SCHEDULES);
     let config = scene.bench.percona.cluster.kubeconfig().display().to_string();
     let merge = |stage: &str| scene.merged(scene.proposed(&["--stage", stage, "--kubeconfig", &config]));
-    let (mut made, database) = (Vec::new(), sets(&scene));
+    let mut made = Vec::new();
+    let database = sets(&scene);
     runs(&scene, &mut made, BEFORE);
     scene.merged(scene.proposed(&["--storage", "minio-a", "--to", "minio-b"]));
     runs(&scene, &mut made, PROTECT);

@@ -42,7 +42,8 @@ impl<'a> Scene<'a> {
     /// Starts the storages, and a cluster that Flux brought to the operator and that is ready.
     pub(super) fn set(bed: &'a Bed, names: [&'static str; 2], other: Setup, schedules: &[Schedule]) -> Self {
         let of_other = if other.software == Software::Versity { [ROOT, ROOT_SECRET] } else { KEY };
-        let (a, b) = (storage(bed, names[0], Setup::default()), storage(bed, names[1], other));
+        let a = storage(bed, names[0], Setup::default());
+        let b = storage(bed, names[1], other);
         let one = json!({"size": 1});
         let mut block = json!({"storages": {"minio": null, "minio-a-binlogs": s3(&a, "/binlogs")}, "schedule": [],
             "pitr": {"enabled": true, "storageName": "minio-a-binlogs", "timeBetweenUploads": 60, "timeoutSeconds": 3600}});

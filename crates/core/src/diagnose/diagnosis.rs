@@ -55,7 +55,8 @@ pub fn diagnose(evidence: &Evidence) -> Diagnosis {
         let heard: Vec<Heard<'_>> = own.map(Heard::now).collect();
         return diagnosis(evidence, &heard, (None, Vec::new()));
     };
-    let (said, past) = (observed.said(), Past::of(observed));
+    let said = observed.said();
+    let past = Past::of(observed);
     let known = Places::of(&evidence.places, Some(observed));
     let place = leading_place(observed, evidence.storage.as_deref());
     let heard = |place: Option<&str>, forms: &[Form]| -> Vec<Heard<'_>> {

@@ -28,7 +28,9 @@ pub(super) struct Judgement {
 /// Returns what logs say, where storages are at known places.
 pub(super) fn judged(heard: &[Heard<'_>], places: &Places) -> Judgement {
     let (heard, of_order) = superseded(heard, places);
-    let (mut standing, mut over, mut is_open) = (Tallies::default(), Tallies::default(), false);
+    let mut standing = Tallies::default();
+    let mut over = Tallies::default();
+    let mut is_open = false;
     for (index, Heard { log, is_past, is_reached_since }) in heard.iter().enumerate() {
         for sighting in &log.sightings {
             let Some(mut meaning) = meaning(log, sighting, places) else { continue };

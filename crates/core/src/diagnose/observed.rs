@@ -158,7 +158,8 @@ impl Observed {
 
     /// Reads the risk clock; `None` where the cluster could not be read. The storages are those that failed.
     pub fn clock(&self, failed: &[String]) -> Option<RiskClock> {
-        let (cluster, backup) = (self.cluster.as_ref()?, self.block.as_ref()?);
+        let cluster = self.cluster.as_ref()?;
+        let backup = self.block.as_ref()?;
         let is_blind = self.cannot_see(BACKUPS);
         let live =
             Live { cluster: &self.name, backups: &self.backups, begun: BTreeMap::new(), is_paused: cluster.is_paused };

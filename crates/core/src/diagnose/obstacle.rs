@@ -109,7 +109,10 @@ fn endless(observed: &Observed, backup: &BackupObject) -> Option<Finding> {
     let before = longest.map_or("no earlier one succeeded".to_owned(), |longest| {
         format!("the longest successful one took {}", spanned(longest))
     });
-    let (name, storage, state, ran) = (&backup.meta.name, &backup.storage, &backup.state, spanned(ran));
+    let name = &backup.meta.name;
+    let storage = &backup.storage;
+    let state = &backup.state;
+    let ran = spanned(ran);
     let fact = format!("Backup `{name}` on `{storage}` has been {state} for {ran}, and {before}: it may hang");
     let label = format!("percona.com/backup-name={}", backup.meta.name);
     let hint = operand(&observed.namespace).zip(operand(&label));

@@ -198,7 +198,8 @@ impl Places {
         let backups = observed.into_iter().filter(|_| block.is_some()).flat_map(|observed| &observed.backups);
         let of_backups = backups.filter_map(BackupObject::endpoint);
         let all = named.iter().cloned().chain(of_block).chain(of_backups);
-        let (mut hosts, mut ports) = (BTreeSet::new(), BTreeSet::new());
+        let mut hosts = BTreeSet::new();
+        let mut ports = BTreeSet::new();
         for place in all {
             hosts.insert(bare(&place).to_owned());
             ports.extend(place.strip_prefix(bare(&place)).and_then(|port| port.strip_prefix(':')).map(str::to_owned));

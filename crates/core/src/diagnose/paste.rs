@@ -124,7 +124,8 @@ fn unwrapped(lines: &[&str]) -> String {
     // The longest of lines that were wrapped by words has any length, and mostly that length alone.
     let is_odd = count(Joint::Edge) == 1 && width % 10 != 0;
     let is_by_word = is_odd || count(Joint::Word) > count(Joint::Edge);
-    let (mut text, mut breaks) = (String::new(), 0);
+    let mut text = String::new();
+    let mut breaks = 0;
     for (number, line) in lines.iter().enumerate() {
         text.push_str(line);
         let Some(next) = lines.get(number + 1) else { break };

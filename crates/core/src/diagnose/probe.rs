@@ -37,7 +37,8 @@ pub fn probe_of(storage: &str) -> String {
 
 /// Returns what a probe came to, as the log that is judged.
 pub fn probed_log(name: &str, probe: &ProbeLog) -> Log {
-    let (mut scanner, mut summary) = (Scanner::new(name), String::new());
+    let mut scanner = Scanner::new(name);
+    let mut summary = String::new();
     for (line, finding) in probe.lines() {
         match finding {
             Some(finding) => scanner.state(rows(finding), line),

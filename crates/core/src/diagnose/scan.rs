@@ -49,7 +49,8 @@ impl Scanner {
     /// Returns a scanner of a log of which it is known what it is about.
     pub fn about(name: impl Into<String>, about: About) -> Self {
         let log = Log { name: name.into(), about, ..Log::default() };
-        let (lines, before) = (Lines::new(false), Before::default());
+        let lines = Lines::new(false);
+        let before = Before::default();
         Self { log, lines, before, known: HashMap::new(), progress: [None, None] }
     }
 
@@ -89,7 +90,9 @@ impl Scanner {
     /// Reads whole lines.
     fn read(&mut self, block: &[u8]) {
         let matcher = Matcher::get();
-        let (mut number, mut counted, mut from) = (self.log.lines + 1, 0, 0);
+        let mut number = self.log.lines + 1;
+        let mut counted = 0;
+        let mut from = 0;
         while let Some(at) = matcher.next(block, from) {
             let (start, end) = bounds(block, at);
             number += count(&block[counted..start]);

@@ -43,7 +43,9 @@ impl Stamp {
             return Some(Self { at: Timestamp::from_second(epoch.parse().ok()?).ok()?, is_zoned: true });
         }
         if let Some(hms) = part("hms") {
-            let (year, month, day) = (part("yy")?, part("mm")?, part("dd")?);
+            let year = part("yy")?;
+            let month = part("mm")?;
+            let day = part("dd")?;
             return Some(Self { at: utc(&format!("20{year}-{month}-{day}T{hms:0>8}"))?, is_zoned: false });
         }
         let local = format!("{}-{}-{}T{}", part("year")?, part("month")?, part("day")?, part("time")?);
@@ -96,7 +98,8 @@ mod tests {
     #[test]
     fn a_time_without_zone_is_later_only_where_no_zone_could_undo_it() {
         let of = |line: &str| Stamp::of(line).unwrap();
-        let (zoned, bare) = (of("2026-11-22T03:00:00Z x"), of("2026-11-22 13:00:00 x"));
+        let zoned = of("2026-11-22T03:00:00Z x");
+        let bare = of("2026-11-22 13:00:00 x");
         assert!(!bare.is_after(zoned, SignedDuration::ZERO) && !zoned.is_after(bare, SignedDuration::ZERO));
         assert!(of("2026-11-22T13:00:00Z x").is_after(zoned, SignedDuration::from_hours(9)));
         assert!(of("2026-11-23 13:00:00 x").is_after(zoned, SignedDuration::from_hours(1)));

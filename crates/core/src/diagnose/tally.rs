@@ -58,7 +58,8 @@ impl<'a> Tallies<'a> {
         for (cause, seen) in &self.0 {
             let later = self.later(*cause, seen);
             notes.extend(later.map(|(later, stamp)| {
-                let (earlier, later) = (cause.name(), later.name());
+                let earlier = cause.name();
+                let later = later.name();
                 format!("{earlier} appears for the last time long before {later}{}", assumed(stamp))
             }));
             let follows = later.is_some() || self.follows(*cause, seen);
@@ -123,7 +124,8 @@ impl<'a> Tallies<'a> {
 /// Returns whether a general code stands in the lines of one error with a message that names another cause.
 fn is_of_message(code: &Seen<'_>, message: &Seen<'_>) -> bool {
     let is_near = |one: u64, other: u64| one.abs_diff(other) <= ONE_ERROR;
-    let (one, other) = (code.sighting, message.sighting);
+    let one = code.sighting;
+    let other = message.sighting;
     let is_whole = |sighting: &Sighting| sighting.lines.iter().all(|line| operation(&line.text).is_some());
     one.signature.is_general
         && !other.signature.is_general
@@ -157,7 +159,8 @@ fn confidence(seen: &[Seen<'_>]) -> Confidence {
         let seen = seen.iter().filter(|seen| is_probe(&seen.log.name) == is_from_here);
         seen.map(|seen| seen.meaning.confidence).max().unwrap_or(Confidence::Possible)
     };
-    let (here, there) = (surest(true), surest(false));
+    let here = surest(true);
+    let there = surest(false);
     if here.min(there) >= Confidence::Likely { Confidence::Certain } else { here.max(there) }
 }
 

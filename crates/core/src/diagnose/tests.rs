@@ -135,7 +135,8 @@ fn a_host_where_no_storage_is_never_leads_and_is_named() {
     assert_eq!((said.leading.cause, said.leading.confidence), (Cause::EndpointUnreachable, Confidence::Likely));
     assert_eq!(said.notes, [note]);
     let own = "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
-    let (with, without) = (placed(own), judged(&[own]));
+    let with = placed(own);
+    let without = judged(&[own]);
     assert_eq!((with.leading.cause, with.leading.confidence), (without.leading.cause, without.leading.confidence));
     assert_eq!(with.notes, without.notes);
 }

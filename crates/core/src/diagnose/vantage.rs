@@ -58,7 +58,8 @@ pub enum Mismatch {
 impl Contradiction {
     /// Returns what that means, in a sentence.
     pub fn says(&self) -> String {
-        let (logs, probe) = (self.logs.name(), self.probe.name());
+        let logs = self.logs.name();
+        let probe = self.probe.name();
         match self.kind {
             Mismatch::OnlyTheLogs => format!(
                 "the logs show {logs}, but the probe from this machine does not: it is over, or only the cluster has it"
@@ -98,7 +99,8 @@ pub(super) fn contradiction(heard: &[Heard<'_>], known: &Places) -> Option<Contr
         return None;
     }
     let proofs: Vec<Proof> = probes.iter().flat_map(|heard| proofs(heard.log)).collect();
-    let (logs, probe) = (judged(&logs, known).leading, judged(&probes, known).leading);
+    let logs = judged(&logs, known).leading;
+    let probe = judged(&probes, known).leading;
     let is_blamed = |suspect: &Suspect| suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible;
     let kind = match (is_blamed(&logs), is_blamed(&probe)) {
         (true, false) if proofs.iter().any(|proof| refutes(*proof, &logs)) => Mismatch::OnlyTheLogs,
@@ -160,7 +162,8 @@ mod tests {
 
     #[test]
     fn a_probe_of_another_storage_is_no_evidence_of_the_failed_one() {
-        let (a, b) = (probe_of("minio-a"), probe_of("minio-b"));
+        let a = probe_of("minio-a");
+        let b = probe_of("minio-b");
         let logs = [(a.as_str(), FINE), (b.as_str(), REFUSED)];
         let of_a = said(Some("minio-a"), &logs);
         assert_eq!((of_a.leading.cause, of_a.leading.confidence), (Cause::Healthy, Confidence::Possible));

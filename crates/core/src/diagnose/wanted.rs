@@ -73,7 +73,8 @@ impl Observed {
 
 /// Returns the log of a container.
 fn spoken(role: Role, pod: &PodState, container: &ContainerState, is_previous: bool) -> Spoken {
-    let (namespace, pod) = (pod.meta.namespace.clone(), pod.meta.name.clone());
+    let namespace = pod.meta.namespace.clone();
+    let pod = pod.meta.name.clone();
     Spoken { role, namespace, pod, container: container.name.clone(), is_previous }
 }
 

@@ -99,7 +99,8 @@ impl IncludeGraph {
 
     /// Returns the folders whose kustomizations include a file or folder, directly or through others.
     pub(super) fn above(&self, path: &RepoPath) -> BTreeSet<RepoPath> {
-        let (mut above, mut todo) = (BTreeSet::new(), VecDeque::from([path]));
+        let mut above = BTreeSet::new();
+        let mut todo = VecDeque::from([path]);
         while let Some(included) = todo.pop_front() {
             for parent in self.parents.get(included).into_iter().flatten() {
                 if above.insert(parent.clone()) {

@@ -66,7 +66,8 @@ pub fn incidents(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result
         };
         let has = |bytes: &[u8], mark: &[u8]| memmem::find(encoding::likely_text(bytes).as_bytes(), mark).is_some();
         let bytes = read(NAME)?;
-        let (path, root) = (RepoPath::parse(&format!("{folder}/{NAME}")), root_of(folder).map(RepoPath::parse));
+        let path = RepoPath::parse(&format!("{folder}/{NAME}"));
+        let root = root_of(folder).map(RepoPath::parse);
         if let (Ok(path), Some(Ok(root))) = (path, root)
             && (has(&bytes, MARKER) || has(&read(OVERLAY)?, RENDERED))
         {

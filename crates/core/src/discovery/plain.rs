@@ -29,7 +29,8 @@ pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeG
 
 /// Returns the topmost folder with a kustomization between `top` and a folder below it, which may be the one.
 pub(super) fn topmost(folder: &RepoPath, top: &RepoPath, graph: &IncludeGraph) -> Option<RepoPath> {
-    let (mut folder, mut found) = (folder.clone(), None);
+    let mut folder = folder.clone();
+    let mut found = None;
     while folder != *top && !folder.as_str().is_empty() {
         if graph.nodes.contains_key(&folder) {
             found = Some(folder.clone());

@@ -126,8 +126,8 @@ impl Storage {
     /// Returns `endpointUrl` without a path, and `bucket[/prefix]` without `s3.prefix`. With `forcePathStyle`, a path in the URL
     /// replaces `bucket` (docs/operator.md 12.24).
     pub fn url_and_bucket(&self) -> (Option<&str>, Option<&str>) {
-        let (url, bucket) =
-            (self.text("endpointUrl"), self.text(if self.kind() == "azure" { "container" } else { "bucket" }));
+        let url = self.text("endpointUrl");
+        let bucket = self.text(if self.kind() == "azure" { "container" } else { "bucket" });
         let is_path_style = self.value.pointer("/s3/forcePathStyle") == Some(&Value::Bool(true));
         let Some(url) = url.filter(|_| is_path_style) else { return (url, bucket) };
         let start = url.find("://").map_or(0, |at| at + 3);

@@ -42,7 +42,8 @@ impl GitAddress {
             Some(end) if url[..end].contains('[') => end + 1,
             _ => url.find(':')?,
         };
-        let (start, path) = (&url[..at], &url[at + 1..]);
+        let start = &url[..at];
+        let path = &url[at + 1..];
         // `C:\folder` is a folder, and so is `./a:b`.
         let is_folder = start.contains('/') || start.len() == 1 || path.starts_with('\\');
         let host = start.rsplit_once('@').map_or(start, |(_, host)| host);
@@ -74,7 +75,8 @@ impl GitAddress {
 
     /// Returns whether both may be the same repository: their paths fit, and a host can have several names.
     pub fn may_be_same_repository(&self, other: &Self) -> bool {
-        let (one, other) = (self.repository(), other.repository());
+        let one = self.repository();
+        let other = other.repository();
         let ends = |long: &str, short: &str| long == short || long.ends_with(&format!("/{short}"));
         ends(&one, &other) || ends(&other, &one)
     }

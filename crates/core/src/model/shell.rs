@@ -33,7 +33,8 @@ pub fn comment(text: &str) -> String {
 /// Returns the words of each command of a pipe, as a POSIX shell reads them; none if the line needs more of a shell. Undoes
 /// [`quoted`].
 pub fn pipe(line: &str) -> Option<Vec<Vec<String>>> {
-    let (mut commands, mut word) = (vec![Vec::new()], None::<String>);
+    let mut commands = vec![Vec::new()];
+    let mut word = None::<String>;
     let mut rest = line.chars();
     while let Some(c) = rest.next() {
         match c {
@@ -60,7 +61,8 @@ pub fn operand(text: &str) -> Option<String> {
 /// Returns the command that does something to an object: its kind, its name and its namespace; none where one of them would
 /// be taken for an option.
 pub fn kubectl(verb: &str, (kind, name, namespace): (&str, &str, Option<&str>)) -> Option<String> {
-    let (kind, name) = (operand(&kind.to_lowercase())?, operand(name)?);
+    let kind = operand(&kind.to_lowercase())?;
+    let name = operand(name)?;
     let place = match namespace {
         Some(namespace) => format!(" -n {}", operand(namespace)?),
         None => String::new(),
@@ -103,7 +105,9 @@ mod tests {
     #[test]
     fn no_command_takes_a_name_for_an_option() {
         let of = |group: &str, kind: &str, namespace: Option<&str>, name: &str| {
-            let (group, kind, name) = (group.to_owned(), kind.to_owned(), name.to_owned());
+            let group = group.to_owned();
+            let kind = kind.to_owned();
+            let name = name.to_owned();
             let namespace = namespace.map(str::to_owned);
             kubectl_of("get", &ObjectId { group, version: "v1".to_owned(), kind, namespace, name })
         };

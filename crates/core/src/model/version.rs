@@ -162,7 +162,8 @@ impl Rules {
 
     /// Returns whether the cluster's versions do something that others do not.
     pub fn has(&self, quirk: Quirk) -> bool {
-        let (operator, cr) = (self.operator.minor, self.cr.minor);
+        let operator = self.operator.minor;
+        let cr = self.cr.minor;
         match quirk {
             Quirk::LeavesData => operator <= 11,
             Quirk::PanicsOnEvery => operator >= 12,

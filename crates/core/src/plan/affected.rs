@@ -33,7 +33,8 @@ pub fn endpoint_of(cluster: &Cluster, storage: &str) -> Option<String> {
 
 /// Returns what the failure of a storage covers.
 pub(super) fn affected(request: &Request, subject: &Subject) -> Result<Affected, Finding> {
-    let (backup, storage) = (&subject.bare.backup, &subject.storage);
+    let backup = &subject.bare.backup;
+    let storage = &subject.storage;
     let Some(failed) = backup.storages.get(storage) else {
         let known: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
         if known.is_empty() {

@@ -71,7 +71,8 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &Backup) {
 
 /// Refuses to make a state last that is not meant to. What counts is where backups go now: a later incident may have moved them.
 fn refuse_unfinished(opened: &Incident, subject: &Subject) -> Result<(), Finding> {
-    let (bare, current) = (&subject.bare.backup, &subject.current.backup);
+    let bare = &subject.bare.backup;
+    let current = &subject.current.backup;
     let is_in_use = |storages: &[String]| storages.iter().any(|name| current.schedules_on(name).next().is_some());
     let is_off = opened.pitr.was_enabled && !current.pitr.enabled;
     let is_own = subject.incident_in_base.as_ref().is_some_and(|own| own.id == opened.id);
@@ -85,7 +86,8 @@ fn refuse_unfinished(opened: &Incident, subject: &Subject) -> Result<(), Finding
         _ if opened.stage == Stage::Failback => return Ok(()),
         Action::Buffer if opened.has_moved() && is_in_use(&opened.to.storages) => {
             let storage = opened.to.storages.first().map_or("STORAGE", String::as_str);
-            let (cluster, storage) = (quoted(&opened.cluster.shown()), quoted(storage));
+            let cluster = quoted(&opened.cluster.shown());
+            let storage = quoted(storage);
             let hint = format!("leeward propose --cluster {cluster} --storage {storage} --to TARGET");
             ("backups still go to volumes: move them to S3 first", hint)
         }
@@ -128,7 +130,8 @@ fn find_left_storages(request: &Request, subject: &Subject) -> Result<Vec<String
 
 /// Says what goes, what stays, and what nobody looked at.
 pub(super) fn findings(request: &Request, subject: &Subject, desired: &Desired) -> Vec<Finding> {
-    let (was, now) = (&subject.current.backup.storages, &desired.backup.storages);
+    let was = &subject.current.backup.storages;
+    let now = &desired.backup.storages;
     let stays: Vec<String> = desired.affected.storages.iter().filter(|name| now.contains_key(*name)).cloned().collect();
     let left = find_left_storages(request, subject).unwrap_or_default();
     let mut findings: Vec<Finding> = (!stays.is_empty()).then(|| kept(subject, &stays, &left)).into_iter().collect();
@@ -165,6 +168,7 @@ fn kept(subject: &Subject, storages: &[String], left: &[String]) -> Finding {
     let count: usize = left.iter().filter_map(|name| held.get(name)).sum();
     let fact = format!("storages stay while Backups need them, {count} now: `{names}`");
     let storage = left.iter().find(|name| held.contains_key(*name)).unwrap_or(&storages[0]);
-    let (cluster, storage) = (quoted(&subject.current.id.to_string()), quoted(storage));
+    let cluster = quoted(&subject.current.id.to_string());
+    let storage = quoted(storage);
     Finding::warn("backups-held", fact).hint(format!("leeward backups --cluster {cluster} --storage {storage}"))
 }

@@ -23,7 +23,8 @@ pub(super) fn failback(request: &Request, subject: &Subject) -> Result<Desired, 
     if !opened.action.is_outage() {
         refuse_left(opened, &subject.history)?;
     }
-    let (bare, current) = (&subject.bare.backup, &subject.current.backup);
+    let bare = &subject.bare.backup;
+    let current = &subject.current.backup;
     let mut block = bare.value.clone();
     if opened.action != Action::Rotate {
         block["storages"] = current.value["storages"].clone();
@@ -102,7 +103,8 @@ fn old_secret(subject: &Subject) -> &str {
 
 /// Says what a merge of the old keys risks.
 fn old_keys(opened: &Incident, subject: &Subject) -> Vec<Finding> {
-    let (new, old) = (&opened.to.target, old_secret(subject));
+    let new = &opened.to.target;
+    let old = old_secret(subject);
     let content = format!("Secret `{old}` needs working keys before you merge this: no backup can prove them earlier");
     let kept = format!("keep Secret `{new}` with working keys as long as any Backup uses it (new backups use `{old}`)");
     vec![Finding::warn("secret-content", content), Finding::warn("old-secret", kept)]
@@ -116,7 +118,8 @@ fn proof(subject: &Subject, incident: &Incident) -> Finding {
     let storage = incident.homes().into_iter().next().filter(|_| is_first);
     let storage = storage.map(|name| format!(" --storage {}", quoted(&name))).unwrap_or_default();
     let open = subject.history.iter().chain([incident]).max_by_key(|one| &one.opened_at).unwrap_or(incident);
-    let (id, cluster) = (quoted(&open.id), quoted(&incident.cluster.shown()));
+    let id = quoted(&open.id);
+    let cluster = quoted(&incident.cluster.shown());
     let test = format!("leeward verify --incident {id} --cluster {cluster} --test-backup{storage}");
     match (&subject.proof, &incident.confirmed_backup) {
         (Proof::Refuted { fact }, _) => Finding::refuse("unconfirmed", fact.as_str()).hint(test),

@@ -61,7 +61,8 @@ pub(super) fn next_id(id: &str, taken: &BTreeSet<&str>) -> String {
 pub fn again(opened: &Incident) -> String {
     let new_secret = Some(&opened.to.target).filter(|name| opened.action == Action::Rotate && !name.is_empty());
     let new_secret = new_secret.map(|name| format!(" --credentials-secret {}", quoted(name))).unwrap_or_default();
-    let (id, cluster) = (quoted(&opened.id), quoted(&opened.cluster.shown()));
+    let id = quoted(&opened.id);
+    let cluster = quoted(&opened.cluster.shown());
     format!("leeward propose --incident {id} --cluster {cluster}{new_secret}")
 }
 

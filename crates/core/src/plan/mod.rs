@@ -198,7 +198,8 @@ fn refuse_passed_stage(request: &Request, subject: &Subject) -> Result<(), Findi
         return Ok(());
     }
 
-    let (id, stage) = (&opened.id, opened.stage.word());
+    let id = &opened.id;
+    let stage = opened.stage.word();
     Err(Finding::refuse("stage-passed", format!("incident `{id}` is already at stage {stage}"))
         .hint(format!("--stage {stage}")))
 }

@@ -43,7 +43,8 @@ pub(super) fn across(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<(usize, F
             let far: Vec<usize> = new[new.partition_point(|new| *new < next)..].iter().take(NAMED).copied().collect();
             let more = here.len() - next - far.len();
             for (other, theirs) in (at..next).chain(far).map(|at| here[at]) {
-                let (is, was) = (clashes(own, theirs), clashes(was(one), was(other)));
+                let is = clashes(own, theirs);
+                let was = clashes(was(one), was(other));
                 let count = |pairs: &[Pair], how| pairs.iter().filter(|(.., clash)| *clash == how).count();
                 for pair in &is {
                     let was_so = count(&was, pair.2) >= count(&is, pair.2);

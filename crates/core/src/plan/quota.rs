@@ -29,7 +29,8 @@ pub(super) fn across(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<(
     }
     let over = sums.into_iter().filter(|(_, sum)| sum.clusters.len() > 1 && sum.bytes > sum.quota.bytes());
     over.flat_map(|((target, _), sum)| {
-        let (gib, count) = (sum.bytes.div_ceil(1 << 30), sum.clusters.len());
+        let gib = sum.bytes.div_ceil(1 << 30);
+        let count = sum.clusters.len();
         let fact =
             format!("`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {}", sum.quota);
         let finding = Finding::refuse("buffer-capacity", fact).hint("--retention 1");

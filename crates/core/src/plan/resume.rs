@@ -25,7 +25,8 @@ pub(super) fn resume(request: &Request, subject: &Subject) -> Result<Desired, Fi
     if opened.pitr.was_enabled && opened.action == Action::Buffer {
         let fact = "volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";
         let storage = opened.to.storages.first().map_or("STORAGE", String::as_str);
-        let (cluster, storage) = (quoted(&opened.cluster.shown()), quoted(storage));
+        let cluster = quoted(&opened.cluster.shown());
+        let storage = quoted(storage);
         let hint = format!("leeward propose --cluster {cluster} --storage {storage} --to TARGET");
         return Err(Finding::refuse("buffer-resume", fact).hint(hint));
     }

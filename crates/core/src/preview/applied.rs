@@ -66,7 +66,8 @@ fn settle(case: &Case<'_>, predicted: Predicted, context: &Context<'_>, preview:
         true if preview.trouble.is_some() && preview.basis == Basis::Nothing => Action::CannotTell,
         true => Action::Unchanged,
     };
-    let (mask, left) = (&context.shared.mask, left.as_deref());
+    let mask = &context.shared.mask;
+    let left = left.as_deref();
     let findings = Evidence { case, preview, predicted: value, left, mask, marks: case.controller.marks() }.findings();
     preview.findings.extend(findings);
     let is_silent = preview.effective.is_empty() && !preview.intended.is_empty() && !refusal::is_refused(preview);

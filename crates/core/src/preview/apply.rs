@@ -66,7 +66,8 @@ pub(super) fn lists(
 ) -> Vec<Value> {
     let steps = |items: &[Value]| items.iter().map(|item| item_step(item, merge)).collect::<Option<Vec<Step>>>();
     let (Some(old), Some(new)) = (steps(live), steps(sent)) else { return sent.to_vec() };
-    let (in_live, in_sent) = (first_places(&old), first_places(&new));
+    let in_live = first_places(&old);
+    let in_sent = first_places(&new);
     let mut merged = Vec::new();
     let mut at = 0;
     for (index, step) in new.iter().enumerate() {
@@ -153,7 +154,8 @@ mod tests {
 
     #[test]
     fn merged_lists_keep_the_items_of_others_in_their_place() {
-        let (live, sent) = ([json!("a"), json!("x"), json!("b")], [json!("b"), json!("c")]);
+        let live = [json!("a"), json!("x"), json!("b")];
+        let sent = [json!("b"), json!("c")];
         let merged = lists((&live, &sent), &ListMerge::Set, |_, new| new.clone());
         assert_eq!(merged, [json!("a"), json!("x"), json!("b"), json!("c")]);
         assert_eq!(lists((&live, &sent), &ListMerge::Atomic, |_, new| new.clone()), sent);

@@ -32,7 +32,8 @@ pub(super) fn without_map<'a>(
 
 /// Says that differences may be ignored which nobody read of.
 fn ignored(argo: &ArgoSettings, trouble: &Trouble) -> Finding {
-    let (is_failure, is_respected) = (trouble.reason.is_failure(), argo.respects_ignored());
+    let is_failure = trouble.reason.is_failure();
+    let is_respected = argo.respects_ignored();
     let so =
         if is_respected { "the sync leaves those fields alone" } else { "the sync resets those fields all the same" };
     let fact = format!(

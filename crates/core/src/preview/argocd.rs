@@ -150,12 +150,14 @@ mod tests {
 
     #[test]
     fn an_ignored_field_is_said_to_be_ignored_though_nothing_tells_what_was_applied_last() {
-        let (before, after) = (cluster(3, &json!({})), cluster(4, &json!({})));
+        let before = cluster(3, &json!({}));
+        let after = cluster(4, &json!({}));
         let mut owner = application(&["RespectIgnoreDifferences=true"]);
         owner["spec"]["ignoreDifferences"] = json!([{"group": "*", "kind": "*", "jsonPointers": ["/spec/pxc/size"]}]);
         let mut object = applied(&before, ApplyMethod::ArgoCd);
         object["metadata"]["annotations"].as_object_mut().unwrap().remove(super::LAST_APPLIED);
-        let (live, deployed) = (live(&[object], owner.clone()), root(&[&before], &[&after]));
+        let live = live(&[object], owner.clone());
+        let deployed = root(&[&before], &[&after]);
         let preview = preview(&deployed, &controller(&[owner], &live, &deployed, None), &live, &options());
         let said: Vec<String> = preview.objects[0].findings.iter().map(|finding| finding.fact.clone()).collect();
         let why = "`spec.ignoreDifferences[0]` leaves `spec.pxc.size` alone";
@@ -174,7 +176,8 @@ mod tests {
             front
         };
         let action = |method: ApplyMethod, paused: bool| {
-            let (before, after) = (front(&json!(2), false), front(&Value::Null, paused));
+            let before = front(&json!(2), false);
+            let after = front(&Value::Null, paused);
             let options_of_sync: &[&str] = if method == ApplyMethod::ArgoCd { &[] } else { &["ServerSideApply=true"] };
             let live = live(&[applied(&before, method)], application(options_of_sync));
             previewed(&root(&[&before], &[&after]), &live, method, &options()).objects[0].action
@@ -191,7 +194,8 @@ mod tests {
                 "spec": {"storageClassName": class}})
         };
         let is_recreated = |of_application: &[&str], own: &str| {
-            let (before, owner) = (claim("fast"), application(of_application));
+            let before = claim("fast");
+            let owner = application(of_application);
             let mut after = claim("slow");
             after["metadata"]["annotations"] = json!({super::OPTIONS: own});
             let live = live(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());

@@ -36,7 +36,8 @@ mod tests {
 
     /// Previews a change of a size of which one read beside the owner gave this trouble.
     fn seen(owner: &Value, unread: ObjectId, reason: Reason) -> RootPreview {
-        let (before, after) = (cluster(3, &json!({})), cluster(4, &json!({})));
+        let before = cluster(3, &json!({}));
+        let after = cluster(4, &json!({}));
         let method = if owner["kind"] == "Kustomization" { ApplyMethod::Flux } else { ApplyMethod::ArgoCd };
         let mut live = live(&[applied(&before, method)], owner.clone());
         live.objects.insert(unread, Reading::Unread(Trouble::new(reason, "no").hint("mend")));

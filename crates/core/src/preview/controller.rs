@@ -130,7 +130,8 @@ fn fits(id: &ObjectId, forced: Option<ApplyMethod>) -> bool {
 /// Returns a controller whose object is known.
 fn with_owner(own: Owner, id: &ObjectId, (deployed, live): (&Deployed, &Live)) -> RootController {
     let is_known = own.manifest.get("spec").is_some();
-    let (mut flux, mut argo) = (FluxSettings::default(), ArgoSettings::default());
+    let mut flux = FluxSettings::default();
+    let mut argo = ArgoSettings::default();
     let mut findings: Vec<Finding> = own.finding.into_iter().collect();
     // Whether what leaves Git is deleted hangs on the live object alone.
     let is_live = own.trouble.is_none() && is_known;
@@ -155,7 +156,9 @@ fn with_owner(own: Owner, id: &ObjectId, (deployed, live): (&Deployed, &Live)) -
         let is_server_side = argo.has(&Value::Null, "ServerSideApply=true");
         if is_server_side { ApplyMethod::ArgoCdSsa } else { ApplyMethod::ArgoCd }
     };
-    let (why, owner, reach) = (own.source.to_owned(), Some(id.to_string()), Reach::of(&own.manifest));
+    let why = own.source.to_owned();
+    let owner = Some(id.to_string());
+    let reach = Reach::of(&own.manifest);
     RootController { method, why, owner, findings, trouble: own.trouble, flux, argo, reach }
 }
 
@@ -203,7 +206,8 @@ fn objects<'a>(of: impl Iterator<Item = &'a Object>, live: &'a Live) -> impl Ite
 fn named(deployed: &Deployed, in_git: Option<&Object>, live: &Live) -> Option<Named> {
     let taken_over = deployed.after.iter().filter(|_| in_git.is_none());
     objects(deployed.before.iter().chain(taken_over), live).find_map(|value| {
-        let (name, namespace) = (format!("{GROUP}/name"), format!("{GROUP}/namespace"));
+        let name = format!("{GROUP}/name");
+        let namespace = format!("{GROUP}/namespace");
         if let (Some(own), Some(place)) = (label(value, &name), label(value, &namespace)) {
             return Some(Named {
                 id: ObjectId::within((GROUP, "v1", "Kustomization"), (place, own)),

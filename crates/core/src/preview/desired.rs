@@ -64,7 +64,8 @@ fn flux(value: &mut Value, id: &ObjectId, controller: &RootController, live: Opt
             mark(value, "annotations", key, text);
         }
     }
-    let (name, namespace) = (format!("{GROUP}/name"), format!("{GROUP}/namespace"));
+    let name = format!("{GROUP}/name");
+    let namespace = format!("{GROUP}/namespace");
     if let Some((own, place)) = &settings.named {
         mark(value, "labels", &name, own);
         mark(value, "labels", &namespace, place);

@@ -205,7 +205,8 @@ mod tests {
 
     #[test]
     fn without_managers_an_added_field_is_unsure_and_a_changed_one_is_drift() {
-        let (before, live) = (json!({"spec": {"a": 1}}), json!({"spec": {"a": 2, "b": 3}}));
+        let before = json!({"spec": {"a": 1}});
+        let live = json!({"spec": {"a": 2, "b": 3}});
         let found = drift(&id(), &before, &live, (&Schema::unknown(), ApplyMethod::Flux));
         assert_eq!(found.changes.iter().map(|one| one.path.as_str()).collect::<Vec<_>>(), ["spec.a"]);
         assert_eq!(found.unsure.iter().map(|one| one.path.as_str()).collect::<Vec<_>>(), ["spec.b"]);

@@ -129,7 +129,8 @@ mod tests {
 
     #[test]
     fn a_refused_dry_run_shows_no_change() {
-        let (before, after) = (cluster(3, &json!({})), cluster(5, &json!({})));
+        let before = cluster(3, &json!({}));
+        let after = cluster(5, &json!({}));
         let why = "a webhook rejects the object: size";
         let changed = (Action::Unchanged, 0, vec!["dry-run-refused", "intended-vanishes"]);
         let made = (Action::Unchanged, 0, vec!["dry-run-refused"]);
@@ -145,7 +146,8 @@ mod tests {
             json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "front", "namespace": "pxc"},
                 "spec": {"ports": [{"name": "mysql", "port": port, "protocol": "TCP", "targetPort": 3306}]}})
         };
-        let (before, after) = (service(3306), service(3307));
+        let before = service(3306);
+        let after = service(3307);
         let why = "`Service` is invalid: spec.ports[1].name: Duplicate value";
         assert_eq!(refused(ApplyMethod::ArgoCd, (Some(&before), &[&after]), why).0, Action::Change);
         assert_eq!(refused(ApplyMethod::Flux, (Some(&before), &[&after]), why).0, Action::Unchanged);

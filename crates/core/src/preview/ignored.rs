@@ -88,8 +88,11 @@ pub(super) fn ignored_everywhere(map: Option<&Value>) -> Vec<Ignored> {
 /// Returns what is sent with the live values of ignored fields, what the controller leaves alone by that, and what the
 /// approver has to know of it.
 pub(super) fn without_ignored(case: &Case<'_>) -> (Value, Option<String>, Vec<Finding>) {
-    let (mut sent, mut left, mut findings) = (case.sent.clone(), None, Vec::new());
-    let (is_flux, argo) = (case.controller.method.is_flux(), &case.controller.argo);
+    let mut sent = case.sent.clone();
+    let mut left = None;
+    let mut findings = Vec::new();
+    let is_flux = case.controller.method.is_flux();
+    let argo = &case.controller.argo;
     let written = managers(case.live).unwrap_or_default();
     let ignored = if is_flux { &case.controller.flux.ignored } else { &argo.ignored };
     for one in ignored.iter().filter(|one| one.is_about(case.id)) {

@@ -59,7 +59,8 @@ pub(super) fn any_manager() -> impl Strategy<Value = (&'static str, &'static str
 
 /// Returns the value that a controller leaves behind, as it is predicted.
 fn predicted(controller: &RootController, manifest: &Value, live: &Value) -> Value {
-    let (id, schema) = (Object::new(manifest.clone()).id, schema::Schema::unknown());
+    let id = Object::new(manifest.clone()).id;
+    let schema = schema::Schema::unknown();
     let sent = desired::sent(manifest, &id, controller, Some(live)).value;
     let case = case::Case { id: &id, before: Some(&sent), sent: &sent, live, schema: &schema, controller };
     case::predict(&case).value
@@ -282,7 +283,8 @@ fn a_secret_that_is_a_common_word_hides_no_sentence() {
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "x", "namespace": "pxc"},
             "stringData": {"key": word}})
     };
-    let (before, after) = (thing(&json!({"a": {"happen": "manual"}})), thing(&json!({"a": {"happen": "change"}})));
+    let before = thing(&json!({"a": {"happen": "manual"}}));
+    let after = thing(&json!({"a": {"happen": "change"}}));
     let mut owner = kustomization();
     owner["spec"]["ignore"] = json!([{"paths": ["/spec/a/happen"]}]);
     let mut reading = live(&[applied(&before, ApplyMethod::Flux)], owner.clone());
@@ -302,7 +304,8 @@ fn a_secret_that_is_a_common_word_hides_no_sentence() {
 
 #[test]
 fn a_changed_secret_shows_as_changed() {
-    let (before, after) = (&secret_objects("open sesame one")[0], &secret_objects("open sesame two")[0]);
+    let before = &secret_objects("open sesame one")[0];
+    let after = &secret_objects("open sesame two")[0];
     let live = live(&[applied(before, ApplyMethod::Flux)], kustomization());
     let digest = Options { secrets: SecretReading::KeyedDigest(vec![7; 32]), ..options() };
     let preview = previewed(&root(&[before], &[after]), &live, ApplyMethod::Flux, &digest);

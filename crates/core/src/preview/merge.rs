@@ -37,7 +37,8 @@ pub(super) fn three_way(last: &Value, sent: &Value, live: &Value, node: Option<&
 fn items(last: &Value, (sent, live): (&[Value], &[Value]), node: &Node) -> Vec<Value> {
     let merge = &node.client;
     let last = last.as_array().map(Vec::as_slice).unwrap_or_default();
-    let (in_last, in_sent) = (by_step(last, merge), by_step(sent, merge));
+    let in_last = by_step(last, merge);
+    let in_sent = by_step(sent, merge);
     let is_dropped = |item: &Value| {
         let step = item_step(item, merge);
         in_last.contains_key(&step) && !in_sent.contains_key(&step)
@@ -61,7 +62,8 @@ mod tests {
 
     #[test]
     fn what_the_last_apply_sent_and_this_one_does_not_goes_and_the_rest_stays() {
-        let (last, sent) = (json!({"s": {"a": 1, "b": 2}}), json!({"s": {"b": 3}}));
+        let last = json!({"s": {"a": 1, "b": 2}});
+        let sent = json!({"s": {"b": 3}});
         let live = json!({"s": {"a": 1, "b": 2, "c": 9}, "t": [1]});
         let of = |last| three_way(last, &sent, &live, None);
         assert_eq!(of(&last), json!({"s": {"b": 3, "c": 9}, "t": [1]}));
@@ -70,7 +72,8 @@ mod tests {
 
     #[test]
     fn a_list_is_replaced_and_a_null_removes() {
-        let (sent, live) = (json!({"l": [1], "n": null}), json!({"l": [1, 2], "n": 5}));
+        let sent = json!({"l": [1], "n": null});
+        let live = json!({"l": [1, 2], "n": 5});
         assert_eq!(three_way(&Value::Null, &sent, &live, None), json!({"l": [1]}));
     }
 

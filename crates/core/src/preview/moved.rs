@@ -25,7 +25,8 @@ pub(super) type Root<'a> = (&'a Deployed, &'a RootController);
 
 /// Returns the other roots that may be applied to the same cluster.
 fn others<'a>(context: &Context<'a>) -> impl Iterator<Item = Root<'a>> {
-    let (own, by) = (context.root, context.controller);
+    let own = context.root;
+    let by = context.controller;
     context.shared.roots.iter().copied().filter(move |(root, other)| {
         let is_one_name = other.owner.is_some() && other.owner == by.owner;
         root.path != own.path && !other.reach.is_apart(&by.reach, is_one_name)
@@ -100,7 +101,8 @@ fn by_order(giver: &RootController, taker: &RootController) -> Option<bool> {
 
 /// Returns whether Flux applies one root only after another, of the same revision of the same source.
 fn waits(one: &RootController, other: &RootController) -> bool {
-    let (one, other) = (&one.flux, &other.flux);
+    let one = &one.flux;
+    let other = &other.flux;
     let is_it =
         |(place, own): &(String, String)| other.named.as_ref().is_some_and(|(name, at)| (place, own) == (at, name));
     one.waits_for.iter().any(is_it) && one.source == other.source

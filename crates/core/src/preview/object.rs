@@ -90,7 +90,8 @@ impl Start<'_> {
     /// Returns Git before → Git after.
     fn intended(&self) -> Vec<Change> {
         let node = &self.schema.root;
-        let (before, after) = (self.pair.before.map(comparable), self.pair.after.map(comparable));
+        let before = self.pair.before.map(comparable);
+        let after = self.pair.after.map(comparable);
         match (before, after) {
             (Some(before), Some(after)) => stored(self.pair.id, &before, &after, node),
             (None, Some(after)) => differences(&bare(&after), &after, node),
@@ -102,7 +103,8 @@ impl Start<'_> {
     /// Returns why the settings of the controller make what happens unknowable here.
     fn unmodelled(&self) -> Option<String> {
         let value = self.pair.after.or(self.pair.before)?;
-        let (id, controller) = (self.pair.id, self.context.controller);
+        let id = self.pair.id;
+        let controller = self.context.controller;
         let fields = transform::touching(id, value, controller);
         let fact = |fields| format!("{fields}{MAY_CHANGE_AFTER_BUILD}");
         fields.map(fact).or_else(|| transform::failing(id, value, controller, &self.schema.root))
@@ -122,7 +124,8 @@ impl Start<'_> {
         let live = &defaulted;
         let of = |value: Option<&Value>, controller| value.map(|value| sent(value, id, controller, Some(live)));
         let was = self.giver.map_or(controller, |giver| giver.1);
-        let (before, after) = (of(self.pair.before, was), of(self.pair.after, controller));
+        let before = of(self.pair.before, was);
+        let after = of(self.pair.after, controller);
         if let Some(before) = &before {
             let found = drift(id, &before.value, live, (&self.schema, was.method));
             (preview.drift, preview.unsure) = (found.changes, found.unsure);
@@ -134,7 +137,8 @@ impl Start<'_> {
                 moved::recreated(after, &self.schema, (giver, self.own()), preview);
             }
             (Some(after), _) => {
-                let (schema, before) = (&self.schema, before.as_ref().map(|sent| &sent.value));
+                let schema = &self.schema;
+                let before = before.as_ref().map(|sent| &sent.value);
                 preview.unsure.extend(after.unsure);
                 applied(&Case { id, before, sent: &after.value, live, schema, controller }, self.context, preview);
             }

@@ -12,7 +12,8 @@ use crate::model::substitution::Substitution;
 pub fn placed(objects: Vec<Object>, owner: Option<&Value>, scope: &dyn Fn(&ObjectId) -> Option<Scope>) -> Vec<Object> {
     let text = |pointer: &str| owner?.pointer(pointer)?.as_str().filter(|text| !text.is_empty());
     let by = owner.and_then(|owner| Substitution::of(owner.pointer("/spec/postBuild")?));
-    let (overrides, fills) = (text("/spec/targetNamespace"), text("/spec/destination/namespace"));
+    let overrides = text("/spec/targetNamespace");
+    let fills = text("/spec/destination/namespace");
     let place = |object: Object| match scope(&object.id) {
         Some(Scope::Cluster) => moved(object, None),
         Some(Scope::Namespaced) => {
@@ -63,7 +64,8 @@ mod tests {
 
     #[test]
     fn flux_overrides_namespaces_and_argo_cd_fills_them_in() {
-        let (own, target) = (Some("own".to_owned()), Some("target".to_owned()));
+        let own = Some("own".to_owned());
+        let target = Some("target".to_owned());
         let flux = json!({"spec": {"targetNamespace": "target"}});
         assert_eq!(namespaces(&flux), [target.clone(), target.clone(), None]);
         let argo = json!({"spec": {"destination": {"namespace": "target"}}});

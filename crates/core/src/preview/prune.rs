@@ -59,7 +59,8 @@ fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Opt
         return Some(format!("`{GROUP}/ssa: Ignore` is on the live object; {old}"));
     }
     if let Some((name, namespace)) = &controller.flux.named {
-        let (own, place) = (label(live, &format!("{GROUP}/name")), label(live, &format!("{GROUP}/namespace")));
+        let own = label(live, &format!("{GROUP}/name"));
+        let place = label(live, &format!("{GROUP}/namespace"));
         if own != Some(name.as_str()) || place != Some(namespace.as_str()) {
             return Some(format!("the live object lacks the labels of `{namespace}/{name}`"));
         }

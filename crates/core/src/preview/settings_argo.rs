@@ -67,7 +67,8 @@ impl ArgoSettings {
         let automated = spec.pointer("/syncPolicy/automated").filter(|automated| !automated.is_null());
         let is_on = automated.is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
         let namespace = text("/metadata/namespace").unwrap_or("argocd").to_owned();
-        let (everywhere, own) = (ignored_everywhere(map), ignored_here(spec));
+        let everywhere = ignored_everywhere(map);
+        let own = ignored_here(spec);
         let options = strings(spec.pointer("/syncPolicy/syncOptions"));
         let is_respected = options.iter().any(|option| option == "RespectIgnoreDifferences=true");
         let ignored = [everywhere, own].concat();

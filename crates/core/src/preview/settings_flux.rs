@@ -149,10 +149,12 @@ fn not_modelled(spec: &Value) -> Vec<Transforming> {
 /// Returns one entry of an inventory: `<namespace>_<name>_<group>_<kind>`.
 fn inventory_entry(entry: &Value) -> Option<ObjectId> {
     let mut parts = entry.get("id")?.as_str()?.split('_');
-    let (namespace, name) = (parts.next()?, parts.next()?);
+    let namespace = parts.next()?;
+    let name = parts.next()?;
     // A colon in a name, as roles have it, is written as two underscores.
     let rest: Vec<&str> = parts.collect();
-    let (kind, group) = (rest.last()?, rest.get(rest.len().checked_sub(2)?)?);
+    let kind = rest.last()?;
+    let group = rest.get(rest.len().checked_sub(2)?)?;
     let more: String = rest[..rest.len() - 2].iter().map(|part| if part.is_empty() { ":" } else { *part }).collect();
     Some(ObjectId {
         group: (*group).to_owned(),

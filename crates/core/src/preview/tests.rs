@@ -220,7 +220,8 @@ fn a_storage_that_leaves_git_leaves_the_cluster() {
 
 #[test]
 fn a_manual_change_is_kept_apart_and_its_loss_is_said() {
-    let (before, after) = (cluster(3, &json!({})), cluster(3, &json!({"b": {"type": "s3"}})));
+    let before = cluster(3, &json!({}));
+    let after = cluster(3, &json!({"b": {"type": "s3"}}));
     for method in METHODS {
         let object = written(applied(&before, method), "kubectl-edit", "Update", ("/spec/pxc/size", json!(5)));
         let live = live(&[object], owner(method));
@@ -249,7 +250,8 @@ fn without_last_applied_nothing_is_removed_and_that_is_a_warning() {
 
 #[test]
 fn every_unread_object_says_so_and_is_never_unchanged() {
-    let (before, after) = (cluster(3, &json!({})), cluster(5, &json!({})));
+    let before = cluster(3, &json!({}));
+    let after = cluster(5, &json!({}));
     let id = Object::new(before.clone()).id;
     for reading in [Some(Reading::Unread(Trouble::new(Reason::Forbidden, "no"))), None] {
         let mut live = live(&[], owner(ApplyMethod::Flux));
@@ -302,7 +304,8 @@ fn a_refused_change_stops_the_stage_in_flux() {
         json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "buffer", "namespace": "pxc"},
             "spec": {"storageClassName": class}})
     };
-    let (before, after) = (cluster(3, &json!({})), cluster(5, &json!({})));
+    let before = cluster(3, &json!({}));
+    let after = cluster(5, &json!({}));
     for (method, expected) in METHODS.into_iter().zip([Action::Unchanged, Action::Change, Action::Change]) {
         let objects = [applied(&before, method), applied(&claim("fast"), method)];
         let deployed = root(&[&before, &claim("fast")], &[&after, &claim("slow")]);
@@ -414,7 +417,8 @@ fn argo_cd_does_not_prune_its_last_object_by_itself() {
 #[test]
 fn a_map_that_git_empties_is_refused_on_the_server() {
     let crd = json!({"storages": {"a": {"type": "s3"}}});
-    let (before, after) = (cluster(3, &crd["storages"]), cluster(3, &json!({})));
+    let before = cluster(3, &crd["storages"]);
+    let after = cluster(3, &json!({}));
     let asked = Options { secrets: SecretReading::NotRead, operator: Some("1.20.0".into()), merged: Merged::default() };
     for (method, expected) in METHODS.into_iter().zip([Action::Unchanged, Action::Change, Action::Unchanged]) {
         let reading = live(&[applied(&before, method)], owner(method));

@@ -104,7 +104,8 @@ mod tests {
             if decrypts {
                 owner["spec"]["decryption"] = json!({"provider": "sops"});
             }
-            let (before, after) = (thing(1, is_encrypted), thing(2, is_encrypted));
+            let before = thing(1, is_encrypted);
+            let after = thing(2, is_encrypted);
             let live = live(&[applied(&before, ApplyMethod::Flux)], owner);
             let preview = previewed(&root(&[&before], &[&after]), &live, ApplyMethod::Flux, &options());
             let object = &preview.objects[0];

@@ -75,7 +75,8 @@ mod tests {
 
     /// What is said beside a change, if the specification of the project is this.
     fn said(spec: Option<Value>) -> Vec<(&'static str, String)> {
-        let (before, after) = (cluster(3, &json!({})), cluster(4, &json!({})));
+        let before = cluster(3, &json!({}));
+        let after = cluster(4, &json!({}));
         let owner = application(&[]);
         let mut live = live(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
         if let Some(spec) = spec {

@@ -54,7 +54,8 @@ mod tests {
     #[test]
     fn words_that_overlap_without_end_take_no_more_room_than_the_text() {
         let words: Vec<String> = (4..304).map(|length| "a".repeat(length)).collect();
-        let (finder, text) = (finder(&words), "a".repeat(100_000));
+        let finder = finder(&words);
+        let text = "a".repeat(100_000);
         assert_eq!(finder.longest(&text).count(), text.len() - 3);
         assert_eq!(finder.ranges(&text, &[]), vec![0..text.len(); 1]);
     }

@@ -117,7 +117,8 @@ impl Redactor {
     pub fn yaml(&self, text: &str) -> String {
         let mut offsets: Vec<usize> = text.char_indices().map(|(offset, _)| offset).collect();
         offsets.push(text.len());
-        let (mut out, mut done) = (String::with_capacity(text.len()), 0);
+        let mut out = String::with_capacity(text.len());
+        let mut done = 0;
         for event in Parser::new_from_str(text) {
             let Ok((event, span)) = event else { return String::new() };
             let Event::Scalar(value, style, ..) = event else { continue };
@@ -149,7 +150,8 @@ impl Redactor {
         }
         let of = |own: &&str| text.match_indices(*own).map(|(at, own)| at..at + own.len()).collect::<Vec<_>>();
         let spared: Vec<Range<usize>> = own.iter().flat_map(of).collect();
-        let (mut out, mut end) = (String::new(), 0);
+        let mut out = String::new();
+        let mut end = 0;
         for range in known.finder.ranges(text, &spared) {
             out.extend([&text[end..range.start], REDACTED]);
             end = range.end;

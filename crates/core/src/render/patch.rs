@@ -170,7 +170,8 @@ impl Pen<'_> {
         let absent = || refused(format!("schedule `{}` is not in the cluster as the patch sees it", was.name));
         let index = position(&was.name).or_else(|| position(&now.name)).ok_or_else(absent)?;
         let is_renamed = self.seen.backup.schedules[index].name == now.name;
-        let (index, now) = (index.to_string(), &now.value);
+        let index = index.to_string();
+        let now = &now.value;
         let mut ops = Vec::new();
         if is_renamed {
             // The overlay of a shared base moved it already: without that one, this patch must not pass for done.

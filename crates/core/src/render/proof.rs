@@ -150,10 +150,13 @@ fn nothing_else(claim: &Claim, after: &BTreeMap<&ObjectId, &Object>) -> Result<(
     let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).copied().collect();
     for id in ids.into_iter().filter(|id| before.get(id) != after.get(id)) {
         let outside = |object: &&Object| without(&object.value, blocks.get(id).copied());
-        let (was, now) = (before.get(id).map(outside), after.get(id).map(outside));
-        let (was_value, now_value) = (was.clone().unwrap_or(Value::Null), now.clone().unwrap_or(Value::Null));
+        let was = before.get(id).map(outside);
+        let now = after.get(id).map(outside);
+        let was_value = was.clone().unwrap_or(Value::Null);
+        let now_value = now.clone().unwrap_or(Value::Null);
         if let Some((path, wanted, found)) = first_difference(&was_value, &now_value, String::new()) {
-            let (wanted, found) = (wanted.cloned(), found.cloned());
+            let wanted = wanted.cloned();
+            let found = found.cloned();
             return Err(Box::new(Mismatch { condition: CONDITIONS[5], object: id.to_string(), path, wanted, found }));
         }
     }

@@ -175,7 +175,9 @@ impl Report for BackupsReport {
         let age = |line: &HeldLine| line.created.map(|at| lasting(self.at.duration_since(at).as_secs()));
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         let row = |line: &HeldLine| {
-            let (name, storage, state) = (line.name.clone(), line.storage.clone(), line.state.clone());
+            let name = line.name.clone();
+            let storage = line.storage.clone();
+            let state = line.state.clone();
             vec![name, storage, state, or_dash(age(line)), or_dash(line.bytes.map(size)), line.until.clone()]
         };
         if !self.backups.is_empty() {

@@ -177,7 +177,8 @@ fn missed(schedule: &ScheduleClock) -> Option<String> {
         (count > 0).then(|| counted(count, one, many) + &since)
     };
     let failed = runs(missed.failed, "backup failed", "backups failed", missed.first_failed);
-    let (one, many) = ("run did not start", "runs did not start");
+    let one = "run did not start";
+    let many = "runs did not start";
     let without = runs(missed.without_backup, one, many, missed.first_without);
     let parts: Vec<String> = failed.into_iter().chain(without).collect();
     (!parts.is_empty()).then(|| format!("`{}`: {}", schedule.name, parts.join(", ")))

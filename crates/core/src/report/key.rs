@@ -105,7 +105,8 @@ impl KeyReport {
             };
         };
         let folders = if folders.len() == places.len() && places.len() > 1 { "every folder" } else { &few(folders) };
-        let (operation, why) = (call.operation, call.why.as_deref().unwrap_or_default());
+        let operation = call.operation;
+        let why = call.why.as_deref().unwrap_or_default();
         match self.works {
             None => {
                 format!("Cannot tell if the key in {file} works on {storage}: {operation} in {folders} failed: {why}")
@@ -229,7 +230,9 @@ mod tests {
 
     #[test]
     fn a_refusal_outweighs_silence_and_silence_is_no_success() {
-        let (allowed, refused, silent) = (Ok(Ok(())), Ok(Err("AccessDenied".to_owned())), Err("late".to_owned()));
+        let allowed = Ok(Ok(()));
+        let refused = Ok(Err("AccessDenied".to_owned()));
+        let silent = Err("late".to_owned());
         let good = [allowed.clone(), allowed.clone()];
         assert_eq!(said(&[good.clone(), good.clone()]), "The key in new.env works on minio-a, in 2 folders");
         assert_eq!(

@@ -20,7 +20,8 @@ pub fn pull_title(report: &PlanReport) -> String {
         several => format!("{} clusters", several.len()),
     };
     let to = if report.target.is_empty() { String::new() } else { format!(" to {}", report.target) };
-    let (action, from) = (report.action.word(), &report.storage);
+    let action = report.action.word();
+    let from = &report.storage;
     escaped(&format!("backup: {action} of {clusters} from {from}{to}, stage {}", report.stage.word()))
 }
 

@@ -124,7 +124,8 @@ fn there(backup: &BackupObject, pods: &Pods, now: Timestamp) -> Check {
     }
     match backup.state {
         BackupState::Succeeded => {
-            let (took, place) = (took(backup), &backup.destination);
+            let took = took(backup);
+            let place = &backup.destination;
             return Check::passed(CheckName::Backup, format!("`{name}` Succeeded{took}, {place}"));
         }
         BackupState::Failed => return failed(backup, pods),

@@ -125,7 +125,8 @@ fn available(name: &str, storage: &Storage, newest: &Newest) -> Check {
             Err(trouble) => Check::unread(CheckName::Collector, &format!("`{name}` runs; its log"), trouble),
         },
         Newest::Up { age, before, .. } => {
-            let (age, stays) = (age.as_secs().max(0), STAYS.as_secs());
+            let age = age.as_secs().max(0);
+            let stays = STAYS.as_secs();
             let before = before.as_ref().map(|ill| format!("{}; it has been running again", ill.fact));
             let fact =
                 before.map_or_else(|| format!("`{name}` has been running"), |before| format!("`{name}`: {before}"));
@@ -154,7 +155,8 @@ fn behind(object: &Value, storage: &Storage) -> Option<String> {
         let found = variables.clone().find(|one| one["name"] == name);
         found.map(|one| text(one, pointer)).unwrap_or_default()
     };
-    let (named, wanted) = (of("ACCESS_KEY_ID", SECRET), storage.credentials_secret().unwrap_or_default());
+    let named = of("ACCESS_KEY_ID", SECRET);
+    let wanted = storage.credentials_secret().unwrap_or_default();
     if named != wanted {
         return Some(format!("still reads Secret `{named}`, not `{wanted}`"));
     }
@@ -164,7 +166,8 @@ fn behind(object: &Value, storage: &Storage) -> Option<String> {
         return Some("still uploads to another endpoint".to_owned());
     }
     // The operator leaves out `s3.prefix` there (docs/operator.md 12.1): bucket and prefix are in `bucket`.
-    let (named, wanted) = (of("S3_BUCKET_URL", "/value"), bucket.unwrap_or_default());
+    let named = of("S3_BUCKET_URL", "/value");
+    let wanted = bucket.unwrap_or_default();
     let is_same = named.trim_end_matches('/') == wanted.trim_end_matches('/');
     (!is_same).then(|| format!("still uploads to `{named}`, not to `{wanted}`"))
 }
@@ -176,7 +179,8 @@ fn unready(object: &Value) -> Option<&'static str> {
     if count("/status/observedGeneration") < count("/metadata/generation") {
         return Some("is not rolled out yet");
     }
-    let (updated, available) = (count("/status/updatedReplicas"), count("/status/availableReplicas"));
+    let updated = count("/status/updatedReplicas");
+    let available = count("/status/availableReplicas");
     if updated < wanted || count("/status/replicas") > updated {
         return Some("is being rolled out");
     }

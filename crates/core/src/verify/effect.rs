@@ -40,7 +40,8 @@ fn pitr(incident: &Incident, backup: &Backup) -> Option<String> {
     // One that left the binlogs where they are has nothing to say of them.
     let took_binlogs = incident.action == Action::Buffer || incident.moves_binlogs();
     let was_on = incident.pitr.was_enabled && incident.action.is_outage() && took_binlogs;
-    let (is_on, storage) = (backup.pitr.enabled, backup.pitr.storage.as_deref().unwrap_or_default());
+    let is_on = backup.pitr.enabled;
+    let storage = backup.pitr.storage.as_deref().unwrap_or_default();
     match incident.stage {
         Stage::Protect if was_on && is_on => Some("point-in-time recovery is on in the build".to_owned()),
         Stage::Resume if incident.moves_binlogs() && !is_on => {
@@ -70,7 +71,8 @@ fn storage(incident: &Incident, backup: &Backup) -> Option<String> {
 
 /// Says that a rotation under the old name does not roll the collector, which alone keeps old keys.
 fn revision(incident: &Incident, backup: &Backup) -> Option<String> {
-    let (id, binlogs) = (&incident.id, &incident.pitr.storage_was);
+    let id = &incident.id;
+    let binlogs = &incident.pitr.storage_was;
     let is_same_name = incident.has_new_keys() && incident.to.target.is_empty();
     let rolls = is_same_name && incident.pitr.was_enabled && incident.from.storages.contains(binlogs);
     let storage = backup.storages.get(binlogs).filter(|_| rolls)?;
@@ -124,10 +126,8 @@ confirmed_backup: null
             "pitr": {"enabled": true, "storageName": "archive"}, "storages": {"minio-b": {"type": "s3"}}});
         assert_eq!(missing(&stayed, &Backup::read(&on).unwrap()), None, "binlogs of another storage stay on");
         let said = |found: Option<String>| found.unwrap();
-        let (renamed, back) = (
-            of("protect", "daily", "minio-b", (false, binlogs)),
-            of("protect", "daily-x", "minio-a", (false, binlogs)),
-        );
+        let renamed = of("protect", "daily", "minio-b", (false, binlogs));
+        let back = of("protect", "daily-x", "minio-a", (false, binlogs));
         assert_eq!(said(renamed), "the build has no schedule `daily-x`, to which `daily` was moved");
         assert_eq!(said(back), "schedule `daily-x` has storage `minio-a` in the build, not `minio-b`");
         assert_eq!(

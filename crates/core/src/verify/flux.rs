@@ -120,7 +120,8 @@ impl Flux<'_> {
 
     /// Says that its source lacks the change, where it does.
     fn behind(&self, source: &Value, at: &str, of: &dyn Fn(&str) -> Option<Carries>) -> Option<Check> {
-        let (kind, place) = (text(source, "/kind"), text(source, "/metadata/namespace"));
+        let kind = text(source, "/kind");
+        let place = text(source, "/metadata/namespace");
         let named = format!("`{kind} {place}/{}`", text(source, "/metadata/name"));
         let revision = text(source, "/status/artifact/revision");
         if of(revision) == Some(Carries::Yes) {
@@ -145,7 +146,8 @@ impl Flux<'_> {
 
 /// Returns the command that ends a suspension.
 fn resumed(what: &str, object: &Value) -> Option<String> {
-    let (name, place) = (text(object, "/metadata/name"), text(object, "/metadata/namespace"));
+    let name = text(object, "/metadata/name");
+    let place = text(object, "/metadata/namespace");
     Some(format!("flux resume {what} {} --namespace {}", operand(name)?, operand(place)?))
 }
 

@@ -92,7 +92,9 @@ fn leaked(lease: &LeaseState, backup: &BackupObject, holder: &dyn Fn(Option<&Bac
 
 /// Says that another backup holds it that is not over; how it is ended only where it does not get on.
 fn held(lease: &LeaseState, backup: &BackupObject, holder: &Holder) -> Check {
-    let (name, storage, state) = (&backup.meta.name, &backup.storage, backup.state);
+    let name = &backup.meta.name;
+    let storage = &backup.storage;
+    let state = backup.state;
     let fact =
         format!("backup `{name}` on `{storage}` is {state} and holds the backup lock, so a new backup has to wait");
     match holder {

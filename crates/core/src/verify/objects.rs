@@ -66,7 +66,8 @@ pub fn size(bytes: u64) -> String {
         return format!("{bytes} bytes");
     }
     // Tenths of the unit, so that no digit hangs on rounding.
-    let (mut tenths, mut unit) = (bytes * 10 / 1024, units[0]);
+    let mut tenths = bytes * 10 / 1024;
+    let mut unit = units[0];
     for next in &units[1..] {
         if tenths < 10_240 {
             break;

@@ -83,7 +83,8 @@ fn in_error(seen: &Operated<'_>, generations: &str) -> Check {
     let is_newer = since.zip(seen.since).is_some_and(|(since, change)| since >= change);
     let is_refusal = messages.iter().any(|message| REFUSALS.iter().any(|refusal| message.contains(refusal)));
     if seen.grace.is_some() || is_newer && is_refusal {
-        let (name, namespace) = (&cluster.meta.name, cluster.meta.namespace.as_str());
+        let name = &cluster.meta.name;
+        let namespace = cluster.meta.namespace.as_str();
         let command = kubectl("describe", ("pxc", name, Some(namespace)));
         return command.into_iter().fold(Check::failed(CheckName::Observed, fact), Check::hint);
     }
@@ -100,7 +101,8 @@ fn panics(cluster: &ClusterState) -> Option<String> {
 
 /// Returns how far the operator is.
 fn generations(cluster: &ClusterState) -> String {
-    let (observed, is) = (cluster.observed_generation, cluster.meta.generation);
+    let observed = cluster.observed_generation;
+    let is = cluster.meta.generation;
     if cluster.is_observed() {
         format!("observedGeneration {observed} = generation")
     } else {

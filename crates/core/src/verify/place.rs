@@ -85,7 +85,8 @@ mod tests {
 
     #[test]
     fn it_lies_below_the_prefix_on_the_endpoint_or_it_does_not_count() {
-        let (own, other) = ("https://minio.b.example:9000", "https://minio.a.example:9000");
+        let own = "https://minio.b.example:9000";
+        let other = "https://minio.a.example:9000";
         let there = "it is on minio.b.example:9000, below s3://dr/prod/c1/".to_owned();
         for (bucket, prefix) in [("dr/prod/c1", ""), ("dr", "prod/c1"), ("dr/prod", "/c1/")] {
             assert_eq!(

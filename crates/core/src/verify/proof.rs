@@ -122,7 +122,8 @@ mod tests {
 
     /// Returns why a backup, changed at a pointer, does not prove the target.
     fn fault(pointer: &str, value: &Value) -> Option<String> {
-        let (storages, home) = (["b".to_owned()], home());
+        let storages = ["b".to_owned()];
+        let home = home();
         let since = "2026-11-22T10:00:00Z".parse().ok();
         let proof = Proof { incident: "i", cluster: "c1", storages: &storages, since, change: "0a", home: &home };
         let mut backup = json!({
@@ -174,7 +175,8 @@ mod tests {
             let labels = json!({"leeward/incident": incident, "leeward/change": change});
             fault("/metadata", &json!({"name": "x", "creationTimestamp": created, "labels": labels}))
         };
-        let (before, after) = (json!("2026-11-22T09:59:59Z"), json!("2026-11-22T10:00:00Z"));
+        let before = json!("2026-11-22T09:59:59Z");
+        let after = json!("2026-11-22T10:00:00Z");
         let other = "belongs to an earlier state of the change, so it does not prove the current one";
         for at in [&before, &after, &Value::Null] {
             assert_eq!(made(at.clone(), "i", "0a"), None, "{at}");

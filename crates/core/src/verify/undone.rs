@@ -75,7 +75,8 @@ mod tests {
 
     #[test]
     fn says_what_goes_back_to_the_storage_that_was_left() {
-        let (off, on) = (json!({"enabled": false}), json!({"enabled": true, "storageName": "minio-a-binlogs"}));
+        let off = json!({"enabled": false});
+        let on = json!({"enabled": true, "storageName": "minio-a-binlogs"});
         let all = "`daily`, `weekly` back up to `minio-a` again, which failed; point-in-time recovery goes back to \
                    `minio-a-binlogs`: its binlogs end at the outage, and no backup starts on any storage while it does \
                    not answer";

@@ -32,7 +32,8 @@ struct Question {
 /// # Errors
 /// Refuses a cluster that is not there.
 pub(super) fn objects(cluster: &Cluster, mut snapshot: Snapshot) -> anyhow::Result<Snapshot> {
-    let (namespace, name) = (snapshot.namespace.clone(), snapshot.name.clone());
+    let namespace = snapshot.namespace.clone();
+    let name = snapshot.name.clone();
     let id = ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (&namespace, &name));
     match read(cluster, &mut snapshot, Some(&id), first(&namespace, &name)) {
         Some(Reading::Found(object)) => snapshot.cluster = Some(object),
@@ -68,7 +69,8 @@ fn first(namespace: &str, name: &str) -> Vec<Question> {
         Question { what: "events", listing: warnings, kept: |seen| &mut seen.events },
     ];
     for labels in &of_backups {
-        let (jobs, pods) = (list("batch", "Job", labels), list("", "Pod", labels));
+        let jobs = list("batch", "Job", labels);
+        let pods = list("", "Pod", labels);
         all.push(Question { what: "Jobs of backups", listing: jobs, kept: |seen| &mut seen.jobs });
         all.push(Question { what: Role::Backup.pods(), listing: pods, kept: |seen| &mut seen.pods });
     }

@@ -20,7 +20,8 @@ pub(super) fn read(cluster: &Cluster, observed: &Observed) -> (Secrets, Vec<Unse
     let id = |name: &str| ObjectId::within(("", "v1", "Secret"), (&observed.namespace, name));
     let wanted = names.iter().map(|name| Wanted { id: id(name), how: How::Whole });
     let version = observed.cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
-    let (mut secrets, mut unseen) = (BTreeMap::new(), Vec::new());
+    let mut secrets = BTreeMap::new();
+    let mut unseen = Vec::new();
     for (id, reading) in cluster.read(&wanted.collect::<Vec<_>>()) {
         match reading {
             Reading::Found(secret) => drop(secrets.insert(id.name, Ok(as_backups_read(secret, version)))),

@@ -118,7 +118,8 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
         return;
     }
     let world = locked();
-    let (top, header) = (world.keep.path().canonicalize().unwrap(), header());
+    let top = world.keep.path().canonicalize().unwrap();
+    let header = header();
     let encoded = header.split_once(' ').unwrap().1;
     // A server that repeats what it was sent.
     hook(&world.bare, "post-receive", &format!("echo 'got {header} of pat:{CANARY}' >&2; env >&2"));
@@ -241,7 +242,8 @@ fn says_what_to_install_where_git_is_missing_or_too_old() {
 #[test]
 fn goes_by_the_ssh_of_the_user_and_lets_it_ask_nothing() {
     let world = World::local();
-    let (log, bin) = (world.keep.path().join("ssh.log"), world.keep.path().join("bin"));
+    let log = world.keep.path().join("ssh.log");
+    let bin = world.keep.path().join("bin");
     std::fs::create_dir(&bin).unwrap();
     // Runs on this machine what it is asked to run on the other.
     let ssh = format!(

@@ -66,8 +66,11 @@ fn loses_no_commit_and_writes_over_none() {
     hook(&world.bare, "post-receive", &format!("cat >> '{}'", log.display()));
     assert_push(&world.publish("round none\n").unwrap(), &Push::Pushed, 1);
 
-    let (plan, people) = (Plan::default(), Arc::new(Mutex::new(Vec::new())));
-    let (other, planned, theirs) = (Repo::at(world.other.dir.clone()), Arc::clone(&plan), Arc::clone(&people));
+    let plan = Plan::default();
+    let people = Arc::new(Mutex::new(Vec::new()));
+    let other = Repo::at(world.other.dir.clone());
+    let planned = Arc::clone(&plan);
+    let theirs = Arc::clone(&people);
     world.server().rule(move |request| {
         theirs.lock().unwrap().extend(act(&planned, request, &other));
         Act::Serve
@@ -109,7 +112,8 @@ fn ends_after_so_many_rounds_and_says_who_won() {
     }
     let world = World::http();
     world.publish("one\n").unwrap();
-    let (other, mut n) = (Repo::at(world.other.dir.clone()), 0);
+    let other = Repo::at(world.other.dir.clone());
+    let mut n = 0;
     world.server().rule(move |request| {
         if request.is_offer() {
             n += 1;
@@ -137,7 +141,8 @@ fn stops_where_what_it_was_made_from_changed() {
         return;
     }
     let world = World::http();
-    let (other, mut is_done) = (Repo::at(world.other.dir.clone()), false);
+    let other = Repo::at(world.other.dir.clone());
+    let mut is_done = false;
     world.publish("one\n").unwrap();
     world.server().rule(move |request| {
         if request.is_offer() && !std::mem::replace(&mut is_done, true) {

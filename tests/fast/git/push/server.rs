@@ -70,7 +70,8 @@ impl Server {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let port = listener.local_addr().unwrap().port();
         let rule: Arc<Mutex<Rule>> = Arc::new(Mutex::new(Box::new(|_| Act::Serve)));
-        let (root, weak) = (root.to_owned(), Arc::downgrade(&rule));
+        let root = root.to_owned();
+        let weak = Arc::downgrade(&rule);
         thread::spawn(move || {
             for stream in listener.incoming() {
                 let (Ok(stream), Some(rule)) = (stream, weak.upgrade()) else { return };
@@ -131,7 +132,8 @@ fn read(stream: &TcpStream) -> Option<Request> {
     };
     let first = line()?;
     let mut words = first.split(' ').map(str::to_owned);
-    let (method, target) = (words.next()?, words.next()?);
+    let method = words.next()?;
+    let target = words.next()?;
     let mut headers = Vec::new();
     loop {
         let line = line()?;
@@ -183,7 +185,8 @@ fn serve(root: &Path, request: &Request) -> Vec<u8> {
         command.env(name, request.header(header).unwrap_or_default());
     }
     let mut child = command.spawn().unwrap();
-    let (mut stdin, body) = (child.stdin.take().unwrap(), request.body.clone());
+    let mut stdin = child.stdin.take().unwrap();
+    let body = request.body.clone();
     let feeder = thread::spawn(move || drop(stdin.write_all(&body)));
     let output = child.wait_with_output().unwrap();
     feeder.join().unwrap();

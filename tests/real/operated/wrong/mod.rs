@@ -42,7 +42,8 @@ pub(crate) fn what_the_guards_refuse_breaks_the_cluster_as_they_say(bed: &Bed) {
     bed.percona();
     let failed: Vec<&str> = std::thread::scope(|scope| {
         let start = |(name, show): &Row| {
-            let (name, show) = (*name, *show);
+            let name = *name;
+            let show = *show;
             // Under its name, so that what it panics with names it.
             let row = std::thread::Builder::new().name(name.to_owned());
             (name, row.spawn_scoped(scope, move || show(bed)).unwrap())

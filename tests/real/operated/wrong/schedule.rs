@@ -32,7 +32,8 @@ pub(super) fn one_place(bed: &Bed) {
 
 /// Two schedules of one cron on storages whose names start alike: their Backups get one name, one run is lost.
 pub(super) fn one_name(bed: &Bed) {
-    let (often, target) = ("* * * * *", "the-second-data-centre");
+    let often = "* * * * *";
+    let target = "the-second-data-centre";
     let [one, other] = ["a", "b"].map(|name| format!("{target}-{name}"));
     let storages = json!({
         &one: elsewhere("a"), &other: elsewhere("b"), target: elsewhere("second"), "third": beside_minio("third"),
@@ -49,7 +50,8 @@ pub(super) fn one_name(bed: &Bed) {
 /// A name that no label takes: the schedule is there, and no Backup ever.
 pub(super) fn long(bed: &Bed) {
     let bench = Bench::ready(bed, &json!({"pitr": {"enabled": false}}));
-    let (fits, long) = ("a".repeat(57), "b".repeat(58));
+    let fits = "a".repeat(57);
+    let long = "b".repeat(58);
     let base = json!({"schedule": [schedule(&long, "* * * * *", "minio")]});
     bench.refuses(&base, &[&STORAGE[..], &["--to", "minio-b"]].concat(), "schedule-name-long");
     bench.patch(

@@ -88,7 +88,8 @@ impl<'a> ClockFacts<'a> {
     /// Returns the Backups of the cluster, where it was looked at.
     pub(super) fn backups(&self) -> Option<impl Iterator<Item = &'a BackupObject> + Clone + use<'a>> {
         let live = self.live.as_ref()?;
-        let (backups, cluster) = (live.backups, live.cluster);
+        let backups = live.backups;
+        let cluster = live.cluster;
         Some(backups.iter().filter(move |backup| backup.cluster == cluster))
     }
 

@@ -102,7 +102,8 @@ fn points(facts: &ClockFacts<'_>) -> Vec<Restorable> {
     let failed = |storage: &str| facts.failed.iter().find(|name| *name == storage).cloned();
     let binlogs = facts.backup.pitr.storage.as_deref().and_then(failed);
     let of = |(at, backup): (Timestamp, &BackupObject)| {
-        let (name, own) = (backup.meta.name.clone(), failed(&backup.storage));
+        let name = backup.meta.name.clone();
+        let own = failed(&backup.storage);
         let full = Restorable { at, backup: name.clone(), by_binlogs: false, needs: own.clone() };
         let reach = backup.restorable.filter(|_| backup.pitr_ready != Some(false));
         let needs = own.or(binlogs.clone());

@@ -53,7 +53,9 @@ pub(super) fn missed(facts: &ClockFacts<'_>, schedule: &Schedule, cron: &Cron, u
         .collect();
     own.sort_by(|a, b| (a.0, &a.1.meta.name).cmp(&(b.0, &b.1.meta.name)));
     let since = since(live, schedule, &own)?;
-    let (mut without, mut failed, mut unfinished) = (Vec::new(), Vec::new(), 0);
+    let mut without = Vec::new();
+    let mut failed = Vec::new();
+    let mut unfinished = 0;
     let settled = facts.now.checked_sub(GRACE).ok()?.min(until);
     let mut runs = cron.runs_after(since).peekable();
     let mut later = own.iter().skip_while(|(created, _)| *created <= since).peekable();

@@ -270,7 +270,8 @@ fn what_a_schedule_missed_before_another_stood_for_it_counts_until_that_one_gave
         let missed = |(schedule, missed): (&ScheduleClock, &MissedRuns)| (schedule.name.clone(), missed.count());
         (clock.missed_runs().map(missed).collect::<Vec<_>>(), wrong_since(&clock))
     };
-    let (old, new) = (good("daily", "2026-11-23T03:00:12Z"), good("daily-x", "2026-11-26T03:00:12Z"));
+    let old = good("daily", "2026-11-23T03:00:12Z");
+    let new = good("daily-x", "2026-11-26T03:00:12Z");
     let since = Some(at("2026-11-24T03:00:00Z"));
     assert_eq!(names(std::slice::from_ref(&old)), (vec![("daily-x".to_owned(), 1), ("daily".to_owned(), 2)], since));
     assert_eq!(names(&[old, new]), (Vec::new(), None));
@@ -284,11 +285,13 @@ fn a_point_on_a_failed_storage_needs_it_and_the_newest_without_it_is_known() {
     backups[0].restorable = Some(at("2026-11-20T05:00:00Z"));
     let of = |failed: &[String]| {
         let clock = read(&ClockFacts { failed, ..facts("2026-11-21T10:00:00Z", &backup, &backups) });
-        let (point, without) = (clock.restorable.unwrap(), clock.restorable_without_failed);
+        let point = clock.restorable.unwrap();
+        let without = clock.restorable_without_failed;
         let failed = clock.point_in_time.failed_storage;
         (point.at.to_string(), point.needs, without.map(|point| point.at.to_string()), failed)
     };
-    let (newest, name) = ("2026-11-21T03:07:00Z".to_owned(), "minio-a".to_owned());
+    let newest = "2026-11-21T03:07:00Z".to_owned();
+    let name = "minio-a".to_owned();
     // The binlogs behind the older backup lie on what failed, so its end counts alone.
     let without = Some("2026-11-20T03:07:00Z".to_owned());
     assert_eq!(of(std::slice::from_ref(&name)), (newest.clone(), Some(name.clone()), without, Some(name)));

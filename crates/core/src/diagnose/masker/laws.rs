@@ -160,8 +160,8 @@ fn holds(log: &str, secret: &str, block: usize) -> Result<(), TestCaseError> {
     }
     let is_whole = log.lines().all(|line| line.len() < HELD);
     let told = |row: &String| if is_whole { row.clone() } else { row.split('[').next().unwrap_or_default().to_owned() };
-    let (again, rows): (Vec<_>, Vec<_>) =
-        (said(&once, block).iter().map(told).collect(), rows.iter().map(told).collect());
+    let again: Vec<_> = said(&once, block).iter().map(told).collect();
+    let rows: Vec<_> = rows.iter().map(told).collect();
     prop_assert_eq!(again, rows);
     prop_assert_eq!(saved(&once, block + 1), once);
     Ok(())

@@ -118,7 +118,8 @@ impl BackupObject {
     }
 
     pub fn read(object: &Value) -> Self {
-        let (spec, status) = (&object["spec"], &object["status"]);
+        let spec = &object["spec"];
+        let status = &object["status"];
         let labels = &object["metadata"]["labels"];
         Self {
             meta: Meta::read(object),

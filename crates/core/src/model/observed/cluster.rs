@@ -27,7 +27,8 @@ pub struct ClusterState {
 
 impl ClusterState {
     pub fn read(object: &Value) -> Self {
-        let (spec, status) = (&object["spec"], &object["status"]);
+        let spec = &object["spec"];
+        let status = &object["status"];
         Self {
             meta: Meta::read(object),
             state: text(&status["state"]),

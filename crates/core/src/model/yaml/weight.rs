@@ -91,7 +91,8 @@ pub(super) fn check(text: &str) -> Result<bool, Failure> {
 
 /// Returns how deep brackets lie inside each other at most; those in texts and comments count too, so it may be less.
 fn brackets(text: &str) -> usize {
-    let (mut depth, mut most) = (0_usize, 0);
+    let mut depth = 0_usize;
+    let mut most = 0;
     for byte in text.bytes() {
         match byte {
             b'[' | b'{' => depth += 1,

@@ -63,7 +63,8 @@ pub(super) fn check(context: &Context) -> Vec<Finding> {
 
 /// Returns a fact about this cluster.
 fn filled(context: &Context, fact: &str) -> String {
-    let (rules, subject) = (context.subject.rules, context.subject);
+    let rules = context.subject.rules;
+    let subject = context.subject;
     let home = long_home(context).map(|home| home.name.as_str()).unwrap_or_default();
     fact.replace("{operator}", &rules.operator.to_string())
         .replace("{cr}", &rules.cr.to_string())
@@ -99,7 +100,8 @@ fn fills_buffer(context: &Context) -> Option<Level> {
 
 /// From 1.18 on, the collector starts with a script that images of the operator have from 1.15 on.
 fn lacks_init_script(context: &Context) -> Option<Level> {
-    let (rules, bare) = (context.subject.rules, &context.subject.bare);
+    let rules = context.subject.rules;
+    let bare = &context.subject.bare;
     let image = bare.init_image.as_deref().and_then(release_of);
     let is_broken = rules.operator.minor >= 18 && image.unwrap_or(rules.cr).minor <= 14;
     let level = if context.request.stage == Stage::Resume { Level::Refuse } else { Level::Warn };
@@ -114,7 +116,8 @@ fn lacks_programs(context: &Context) -> Option<Level> {
 
 /// Up to 1.12, only backups can do without a certificate that is trusted.
 fn verifies_always(context: &Context) -> Option<Level> {
-    let (rules, incident) = (context.subject.rules, &context.desired.incident);
+    let rules = context.subject.rules;
+    let incident = &context.desired.incident;
     let storage = context.desired.backup.storages.get(&incident.to.binlogs)?;
     let is_ignored = rules.operator.min(rules.cr).minor <= 12 && !storage.verifies_tls();
     let level = if context.request.stage == Stage::Resume { Level::Refuse } else { Level::Warn };

@@ -228,7 +228,8 @@ fn unlike(context: &Context) -> Option<Finding> {
 
     // A rotation changes only the Secret: the collector has already worked with its own bucket and TLS settings.
     let is_rotation = context.desired.incident.action == Action::Rotate;
-    let (proven, binlogs) = (backup.storages.get(to.storages.first()?)?, backup.storages.get(backup.pitr_on()?)?);
+    let proven = backup.storages.get(to.storages.first()?)?;
+    let binlogs = backup.storages.get(backup.pitr_on()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
     let parts = [
         ("endpoint", "s3.endpointUrl", proven.endpoint() == binlogs.endpoint()),

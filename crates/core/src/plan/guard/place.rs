@@ -151,7 +151,8 @@ fn left(context: &Context) -> Option<Finding> {
     let Some((home, left)) = context.new_homes().find_map(|home| Some((home, at(home)?))) else {
         return beside_left(context);
     };
-    let (place, incident) = (home.place().unwrap_or_default(), &left.incident);
+    let place = home.place().unwrap_or_default();
+    let incident = &left.incident;
     Some(match &left.returned {
         Returned::Unproven => {
             let fact =

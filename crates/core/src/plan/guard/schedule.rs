@@ -126,7 +126,8 @@ fn bucket_rules(context: &Context) -> Option<Finding> {
 /// Says what retention of one moved schedule means.
 fn of_retention(context: &Context, schedule: &Schedule) -> Vec<Finding> {
     let rules = context.subject.rules;
-    let (retention, keep) = (schedule.value.get("retention"), schedule.value.get("keep"));
+    let retention = schedule.value.get("retention");
+    let keep = schedule.value.get("keep");
     let deletes = retention.and_then(|retention| retention.get("deleteFromStorage")).and_then(Value::as_bool);
     let name = &schedule.name;
     let facts = [

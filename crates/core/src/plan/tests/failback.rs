@@ -14,7 +14,8 @@ fn failback(case: Case) -> Case {
 fn is_home(case: &Case) -> (bool, bool) {
     let plan = case.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
-    let (was, now) = (&case.subject.bare.backup, &plan.desired);
+    let was = &case.subject.bare.backup;
+    let now = &plan.desired;
     (was.schedules == now.schedules, was.pitr == now.pitr)
 }
 

@@ -10,7 +10,8 @@ const BEFORE: [&str; 7] =
 /// Returns the files of the room, those of tests apart.
 fn sources() -> (Vec<String>, Vec<String>) {
     let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src/plan"))];
-    let (mut room, mut tests) = (Vec::new(), Vec::new());
+    let mut room = Vec::new();
+    let mut tests = Vec::new();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(&folder).unwrap() {
             let path = entry.unwrap().path();

@@ -152,7 +152,8 @@ proptest! {
 #[test]
 fn a_reference_to_a_secret_that_another_holds_is_said_to_stay() {
     let storage = |secret: &str| json!({"backup": {"storages": {"a": {"s3": {"credentialsSecret": secret}}}}});
-    let (before, after) = (thing(&storage("old")), thing(&storage("new")));
+    let before = thing(&storage("old"));
+    let after = thing(&storage("new"));
     for method in METHODS {
         let pointer = "/spec/backup/storages/a/s3/credentialsSecret".to_owned();
         let owner = ignoring(method, &[pointer]);

@@ -22,7 +22,8 @@ fn owner() -> Value {
 
 /// What a change of a size gives, where this was read beside it and this is what merging moves.
 fn seen(method: ApplyMethod, owner: &Value, beside: Option<(Value, Reading)>, options: &Options) -> RootPreview {
-    let (before, after) = (cluster(3, &json!({})), cluster(4, &json!({})));
+    let before = cluster(3, &json!({}));
+    let after = cluster(4, &json!({}));
     let mut live = live(&[applied(&before, method)], owner.clone());
     live.objects.extend(beside.map(|(value, reading)| (Object::new(value).id, reading)));
     let deployed = root(&[&before], &[&after]);

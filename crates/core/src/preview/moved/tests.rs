@@ -21,7 +21,8 @@ fn owner(method: ApplyMethod, name: &str) -> Value {
 
 /// What happens to an object that goes from the root `pxc` to the root `new`, each with the owner given, in both.
 fn moved(live_as: ApplyMethod, (from, to): (&Value, &Value)) -> (ObjectPreview, ObjectPreview) {
-    let (was, will) = (cluster(3, &json!({})), cluster(4, &json!({})));
+    let was = cluster(3, &json!({}));
+    let will = cluster(4, &json!({}));
     let mut live = live(&[applied(&was, live_as)], from.clone());
     live.objects.insert(Object::new(to.clone()).id, crate::model::live::Reading::Found(to.clone()));
     let [old, new] = roots((&was, &will), (from, to), &live);
@@ -37,7 +38,8 @@ fn roots((was, will): (&Value, &Value), (from, to): (&Value, &Value), live: &Liv
     let by = |deployed: &Deployed, owner: &Value| -> RootController {
         controller(std::slice::from_ref(owner), live, deployed, None)
     };
-    let (first, second) = (by(&old, from), by(&new, to));
+    let first = by(&old, from);
+    let second = by(&new, to);
     let options = options();
     let both = [(&old, &first), (&new, &second)];
     let shared = Shared::of(&both, live, &options);
@@ -130,7 +132,8 @@ fn a_root_that_waits_for_the_other_comes_second() {
         let (old, new) = moved(ApplyMethod::Flux, (from, to));
         (old.action, new.action)
     };
-    let (old, new) = (from_source("pxc", None), from_source("new", None));
+    let old = from_source("pxc", None);
+    let new = from_source("new", None);
     let kept = actions(&from_source("pxc", Some("new")), &new);
     assert_eq!(kept, (Action::Unchanged, Action::Change));
     assert_eq!(actions(&old, &from_source("new", Some("pxc"))), (Action::Delete, Action::Create));
@@ -142,7 +145,8 @@ fn a_root_that_waits_for_the_other_comes_second() {
 
 #[test]
 fn another_kind_of_controller_leaves_the_marks_by_which_the_first_deletes() {
-    let (flux, argo) = (owner(ApplyMethod::Flux, "pxc"), owner(ApplyMethod::ArgoCd, "new"));
+    let flux = owner(ApplyMethod::Flux, "pxc");
+    let argo = owner(ApplyMethod::ArgoCd, "new");
     let (old, new) = moved(ApplyMethod::Flux, (&flux, &argo));
     assert_eq!((old.action, new.action), (Action::Delete, Action::CannotTell));
     assert_eq!(new.trouble.unwrap().reason, Reason::Undecided);
@@ -156,7 +160,8 @@ fn another_kind_of_controller_leaves_the_marks_by_which_the_first_deletes() {
 
 #[test]
 fn one_owner_between_two_folders_that_stand_cannot_be_told() {
-    let (was, will) = (cluster(3, &json!({})), cluster(4, &json!({})));
+    let was = cluster(3, &json!({}));
+    let will = cluster(4, &json!({}));
     for method in METHODS {
         let same = owner(method, "pxc");
         let live = live(&[applied(&was, method)], same.clone());
@@ -175,13 +180,16 @@ fn one_owner_between_two_folders_that_stand_cannot_be_told() {
             let by = |deployed: &Deployed| -> RootController {
                 controller(std::slice::from_ref(&same), &live, deployed, None)
             };
-            let (first, second, options) = (by(&old), by(&new), options());
+            let first = by(&old);
+            let second = by(&new);
+            let options = options();
             let both = [(&old, &first), (&new, &second)];
             let shared = Shared::of(&both, &live, &options);
             let of = |deployed, controller| {
                 preview_among(deployed, controller, &live, (&options, &shared)).objects.remove(0)
             };
-            let (old, new) = (of(&old, &first), of(&new, &second));
+            let old = of(&old, &first);
+            let new = of(&new, &second);
             assert_eq!((old.action, new.action), (Action::CannotTell, Action::CannotTell), "{method:?}");
             assert!(!is_loss(&old) && said(&old).contains("which comes first is not known"), "{}", said(&old));
         }
@@ -193,7 +201,8 @@ fn roots_of_two_clusters_hand_nothing_over() {
     let method = ApplyMethod::Flux;
     let same = owner(method, "pxc");
     let other = owner(method, "new");
-    let (was, will) = (cluster(3, &json!({})), cluster(4, &json!({})));
+    let was = cluster(3, &json!({}));
+    let will = cluster(4, &json!({}));
     let live = live(&[applied(&was, method)], same.clone());
     let [old, new] = [("pxc", &was), ("new", &will)].map(|(path, value)| {
         let objects = |is_there: bool| if is_there { vec![Object::new(value.clone())] } else { Vec::new() };
@@ -206,7 +215,8 @@ fn roots_of_two_clusters_hand_nothing_over() {
             let controller = controller(std::slice::from_ref(&same), &live, deployed, None);
             if in_git { controller.in_git(Some(git), Some(git)) } else { controller }
         };
-        let (first, mut second) = (by(&old, &same), by(&new, &other));
+        let first = by(&old, &same);
+        let mut second = by(&new, &other);
         second.reach = if kube_config.is_null() { second.reach } else { super::super::reach::Reach::of(&kube_config) };
         let options = options();
         let both = [(&old, &first), (&new, &second)];

@@ -85,7 +85,8 @@ impl Before {
 
     /// Takes note of lines that nobody shows.
     pub fn skip(&mut self, lines: &[u8]) {
-        let (mut at, mut seen) = (0, 0);
+        let mut at = 0;
+        let mut seen = 0;
         while at < lines.len() {
             if !matches!(self.opened, Opened::Key(_) | Opened::Block(_)) {
                 let Some(found) = OPENERS.find(&lines[at..]) else { break };

@@ -111,7 +111,8 @@ fn secrets(line: &str) -> Vec<Range<usize>> {
 
 /// Returns a line without secrets that were found in it.
 fn without(line: &str, secrets: &[Range<usize>]) -> String {
-    let (mut out, mut done) = (String::with_capacity(line.len()), 0);
+    let mut out = String::with_capacity(line.len());
+    let mut done = 0;
     for secret in secrets {
         out.extend([&line[done..secret.start], REDACTED]);
         done = secret.end;

@@ -27,7 +27,8 @@ fn backslashes(bytes: &[u8], at: usize) -> usize {
 /// Returns the end of a value behind its opening quote, which so many backslashes escape. Each time a text is quoted once
 /// more the backslashes before a quote double and one is added: a quote inside has more of them than the one that closes.
 fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
-    let (mut at, mut run) = (from, 0);
+    let mut at = from;
+    let mut run = 0;
     while at < bytes.len() {
         let byte = bytes[at];
         at += 1;

@@ -184,7 +184,8 @@ fn refuses_lists_that_take_no_line() {
     ] {
         refuses(file, fact, hint);
     }
-    let (fact, hint) = ("the file is written in JSON or flow style", "write one `key:` per line, without braces");
+    let fact = "the file is written in JSON or flow style";
+    let hint = "write one `key:` per line, without braces";
     refuses("{\"resources\": [\"a\"]}\n", fact, hint);
 }
 

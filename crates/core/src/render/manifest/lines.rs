@@ -116,7 +116,8 @@ impl<'a> Lines<'a> {
     /// Returns the text with other lines in place of some.
     fn replaced(&self, lines: Range<usize>, new: &[String]) -> String {
         let ending = if self.0.first().is_some_and(|line| line.ends_with("\r\n")) { "\r\n" } else { "\n" };
-        let (mut before, after) = (self.0[..lines.start].concat(), self.0[lines.end..].concat());
+        let mut before = self.0[..lines.start].concat();
+        let after = self.0[lines.end..].concat();
         if !before.is_empty() && !before.ends_with('\n') {
             before.push_str(ending);
         }

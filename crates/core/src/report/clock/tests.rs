@@ -75,7 +75,8 @@ fn a_duration_is_told_in_its_two_largest_units() {
 #[test]
 fn no_good_backup_puts_everything_at_risk_and_git_alone_says_nothing_of_it() {
     let of = |clock: RiskClock| ClockReport::of(&clock, "pxc/cluster1");
-    let (restorable, at_risk_seconds) = (None, None);
+    let restorable = None;
+    let at_risk_seconds = None;
     let bare = RiskClock { restorable, at_risk_seconds, newest_backup: None, act_before: None, ..clock().clock };
     assert_eq!(lines(&of(bare.clone()))[0], "at risk now: all data: there is no usable backup");
     let git = RiskClock { from: ClockFrom::Git, binlogs: None, lifecycle: None, ..bare };
@@ -90,7 +91,8 @@ fn what_is_over_is_told_as_over() {
     assert!(lines(&clock)[0].contains("nodes may have purged binlogs"), "{}", lines(&clock)[0]);
     clock.clock.act_before.as_mut().unwrap().reason = FirstLoss::NewestExpires;
     assert!(lines(&clock)[0].ends_with("the bucket's lifecycle rule may have deleted the newest good backup"));
-    let (state, backup) = (PitrState::Gap, Some("cron-a".to_owned()));
+    let state = PitrState::Gap;
+    let backup = Some("cron-a".to_owned());
     clock.clock.point_in_time = Pitr { state, until: None, backup, failed_storage: None };
     assert!(lines(&clock).contains(
         &"point in time: binlogs after `cron-a` have a gap: it does not work until the next full backup".to_owned()

@@ -42,7 +42,8 @@ mod tests {
     /// Returns a Backup that is being deleted.
     fn going(name: &str, index: usize) -> Going {
         let finalizer = "percona.com/delete-backup".to_owned();
-        let (name, storage) = (name.to_owned(), "minio".to_owned());
+        let name = name.to_owned();
+        let storage = "minio".to_owned();
         Going { name, storage, destination: "s3://b/x".to_owned(), finalizer, index }
     }
 

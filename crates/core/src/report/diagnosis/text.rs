@@ -7,7 +7,8 @@ use crate::report::text::{Page, counted, few, names};
 
 pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> String {
     let mut page = Page::default();
-    let (leading, site) = (&report.leading, report.site.as_ref());
+    let leading = &report.leading;
+    let site = report.site.as_ref();
     // Data that is about to be lost comes first.
     if let Some(site) = site.filter(|site| !site.being_deleted.is_empty()) {
         being_deleted(&mut page, site);

@@ -19,7 +19,8 @@ pub(super) fn lines(change: &Change) -> Vec<String> {
         Change::MoveSchedule { was, now } => {
             let renamed = if was.name == now.name { String::new() } else { format!(", renamed {}", now.name) };
             let moved = format!("schedule  {}: {} → {}{renamed}", was.name, was.storage, now.storage);
-            let (before, after) = (retention(&was.value), retention(&now.value));
+            let before = retention(&was.value);
+            let after = retention(&now.value);
             let kept = (before != after).then(|| format!("          retention {before} → {after}"));
             std::iter::once(moved).chain(kept).collect()
         }
@@ -34,7 +35,8 @@ fn place_of(value: &Value) -> String {
     let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).unwrap_or("default");
     if value.get("type").and_then(Value::as_str) == Some("filesystem") {
         let claim = "/volume/persistentVolumeClaim";
-        let (size, class) = (format!("{claim}/resources/requests/storage"), format!("{claim}/storageClassName"));
+        let size = format!("{claim}/resources/requests/storage");
+        let class = format!("{claim}/storageClassName");
         return format!("a volume of {} for each backup, StorageClass {}", text(&size), text(&class));
     }
     format!("s3 {}, bucket {}", shown_url(text("/s3/endpointUrl")), text("/s3/bucket"))

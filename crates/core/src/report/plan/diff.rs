@@ -10,10 +10,12 @@ pub fn unified(before: &str, after: &str, name: &str) -> String {
 
 /// Returns how many lines of a file come and go: `+ 2 lines`, `+ 2 - 1 lines`.
 pub fn changed_lines(before: &[u8], after: &[u8]) -> String {
-    let (before, after) = (likely_text(before), likely_text(after));
+    let before = likely_text(before);
+    let after = likely_text(after);
     let diff = similar::TextDiff::from_lines(before.as_ref(), after.as_ref());
     let count = |tag| diff.iter_all_changes().filter(|change| change.tag() == tag).count();
-    let (added, removed) = (count(similar::ChangeTag::Insert), count(similar::ChangeTag::Delete));
+    let added = count(similar::ChangeTag::Insert);
+    let removed = count(similar::ChangeTag::Delete);
     match (added, removed) {
         (1, 0) => "+ 1 line".to_owned(),
         (added, 0) => format!("+ {added} lines"),

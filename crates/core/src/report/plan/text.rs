@@ -128,7 +128,8 @@ fn moved(report: &PlanReport, cluster: &ClusterReport) -> String {
         match change {
             Change::MoveSchedule { was, now } => {
                 schedules.push(&was.name);
-                let (before, after) = (change::retention(&was.value), change::retention(&now.value));
+                let before = change::retention(&was.value);
+                let after = change::retention(&now.value);
                 others.extend((before != after).then(|| format!("{} keeps {after} backups, not {before}", was.name)));
             }
             Change::SetPitr { field, now: Value::Bool(is_on), .. } if field == "enabled" => {

@@ -11,12 +11,14 @@ const CONTEXT: usize = 2;
 /// Returns a change in lines; `note` is what has to be known of it.
 pub(super) fn lines(change: &Change, note: &str) -> Vec<String> {
     let by = change.by.as_ref().map(|by| format!(" ({by})")).unwrap_or_default();
-    let (before, after) = (yaml(change.before.as_ref()), yaml(change.after.as_ref()));
+    let before = yaml(change.before.as_ref());
+    let after = yaml(change.after.as_ref());
     if [&before, &after].iter().all(|side| side.lines().count() == 1) {
         return vec![format!("{}  {} → {}{by}{note}", change.path, before.trim_end(), after.trim_end())];
     }
     let side = |text: String, value: &Option<Value>| if value.is_some() { text } else { String::new() };
-    let (before, after) = (side(before, &change.before), side(after, &change.after));
+    let before = side(before, &change.before);
+    let after = side(after, &change.after);
     let diff = TextDiff::from_lines(&before, &after);
     let mut lines = vec![format!("{}{by}{note}", change.path)];
     for (number, group) in diff.grouped_ops(CONTEXT).iter().enumerate() {

@@ -63,8 +63,10 @@ fn details(page: &mut Page, report: &PreviewReport) {
         page.rows("root", [format!("{}{owner}", root.path)]);
     }
     page.rows("live", [format!("{}{}", report.live, requests.unwrap_or_default())]);
-    let (base, head) = (&report.base, &report.head);
-    let (from, to) = (revision::short(&base.commit), revision::short(&head.commit));
+    let base = &report.base;
+    let head = &report.head;
+    let from = revision::short(&base.commit);
+    let to = revision::short(&head.commit);
     page.rows("git", [format!("{} {from} → {} {to}", base.name, head.name)]);
     page.rows("built by", Some(&report.builder).filter(|builder| !builder.is_empty()));
 }

@@ -18,7 +18,8 @@ const AHEAD: &str = "the cluster has the change and Git does not: merge it befor
 pub(super) fn status(report: &StatusReport, with_details: bool) -> String {
     let mut page = Page::default();
     if report.incidents.is_empty() {
-        let (base, commit) = (&report.base, short(&report.commit));
+        let base = &report.base;
+        let commit = short(&report.commit);
         page.line(&match report.left_out {
             0 => format!("No open incident in {base} {commit} or on a branch of leeward."),
             more => format!("No such open incident in {base} {commit} or on a branch of leeward. Others: {more}"),

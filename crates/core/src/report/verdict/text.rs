@@ -37,7 +37,8 @@ fn sum(report: &VerdictReport) -> String {
 
 /// Returns how long after the incident was opened all was well.
 fn since(report: &VerdictReport) -> Option<String> {
-    let (opened, at): (Timestamp, Timestamp) = (report.opened_at.parse().ok()?, report.at.parse().ok()?);
+    let opened: Timestamp = report.opened_at.parse().ok()?;
+    let at: Timestamp = report.at.parse().ok()?;
     let is_known = report.verdict == Outcome::Passed && at >= opened;
     is_known.then(|| format!("; {} after the incident was opened", lasting(at.duration_since(opened).as_secs())))
 }
