@@ -1,15 +1,15 @@
-//! Fields by the paths that findings use.
+//! Edits JSON values by the field paths that leeward prints in findings.
 
 use serde_json::Value;
 
-/// Removes a field: `spec.list[].name`.
+/// Removes the field at a path such as `spec.list[].name`, where `[]` means every item of the list.
 pub(crate) fn remove(value: &mut Value, path: &str) {
-    let Some((above, below)) = path.split_once('.') else {
+    let Some((parent, rest)) = path.split_once('.') else {
         drop(value.as_object_mut().and_then(|fields| fields.remove(path)));
         return;
     };
-    match above.strip_suffix("[]") {
-        Some(list) => value[list].as_array_mut().into_iter().flatten().for_each(|item| remove(item, below)),
-        None => remove(&mut value[above], below),
+    match parent.strip_suffix("[]") {
+        Some(list) => value[list].as_array_mut().into_iter().flatten().for_each(|item| remove(item, rest)),
+        None => remove(&mut value[parent], rest),
     }
 }

@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test binary uses a part of this module")]
 
 pub(crate) mod action;
+pub(crate) mod data;
 pub(crate) mod fields;
 pub(crate) mod git;
 pub(crate) mod kube_api;

@@ -1,35 +1,39 @@
-//! A small seeded generator: the same seed gives the same case on every machine.
+//! Random choices for generated tests. The same seed gives the same choices on every machine.
+//!
+//! An update of `fastrand` may change the sequence, so a regression test must not depend on a particular seed.
 
-/// The state of the generator (splitmix64).
-pub(crate) struct Random(u64);
+/// A seeded random number generator.
+pub(crate) struct Random(fastrand::Rng);
 
 impl Random {
-    /// Returns the generator of a seed.
     pub(crate) fn new(seed: u64) -> Self {
-        Self(seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) ^ 0xD1B5_4A32_D192_ED03)
+        Self(fastrand::Rng::with_seed(seed))
     }
 
-    /// Returns the next number.
-    pub(crate) fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        z ^ (z >> 31)
-    }
-
-    /// Returns a number below `end`.
+    /// Returns a number in `0..end`, or 0 if that range is empty.
     pub(crate) fn below(&mut self, end: usize) -> usize {
-        usize::try_from(self.next() % u64::try_from(end.max(1)).expect("usize fits u64")).expect("below usize")
+        // `Rng::usize` would make the sequence depend on the pointer width.
+        let number = self.0.u64(..end.max(1) as u64);
+        usize::try_from(number).expect("the number is less than a usize")
     }
 
-    /// Whether an event of one in `n` happens.
+    /// Returns true with a probability of `1 / n`.
     pub(crate) fn one_in(&mut self, n: usize) -> bool {
         self.below(n) == 0
     }
 
-    /// Returns one of the choices.
-    pub(crate) fn pick<'a, T: ?Sized>(&mut self, choices: &[&'a T]) -> &'a T {
+    /// Returns one of `choices`. List a choice several times to make it more likely.
+    pub(crate) fn pick<T: Copy>(&mut self, choices: &[T]) -> T {
         choices[self.below(choices.len())]
+    }
+
+    pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
+        for index in (1..items.len()).rev() {
+            items.swap(index, self.below(index + 1));
+        }
+    }
+
+    pub(crate) fn bytes(&mut self, length: usize) -> Vec<u8> {
+        (0..length).map(|_| self.0.u8(..)).collect()
     }
 }

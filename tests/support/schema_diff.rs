@@ -1,24 +1,33 @@
-//! Two schemas held against each other, place by place. Part of every test binary that compares them.
+//! Compares two OpenAPI schemas node by node, to check the schemas that are embedded in leeward against their source.
 
 use leeward::preview::schema::Node;
 
-/// Compares two places and all below them, and says the first path that differs; types that hold each other end at depth 40.
-pub(crate) fn differing(path: &str, one: &Node, other: &Node, places: &mut usize) -> Option<String> {
-    *places += 1;
-    let face = |node: &Node| {
+/// Describes the first difference between two schema trees, or returns `None` if they are equal.
+///
+/// `path` names the two nodes in that description. `node_count` is increased by the number of nodes compared.
+// RENAME: first_schema_difference
+pub(crate) fn differing(path: &str, left: &Node, right: &Node, node_count: &mut usize) -> Option<String> {
+    *node_count += 1;
+    let attributes = |node: &Node| {
         let flags = [node.nullable, node.shape.preserves, node.shape.embeds];
-        let merges = (node.list.clone(), node.shape.map, node.client.clone());
-        (node.shape.form, flags, merges, node.default.clone())
+        let merge_rules = (node.list.clone(), node.shape.map, node.client.clone());
+        (node.shape.form, flags, merge_rules, node.default.clone())
     };
-    let names = |node: &Node| node.fields().map(|(name, _)| name.to_owned()).collect::<Vec<_>>();
-    if face(one) != face(other) || names(one) != names(other) {
-        return Some(format!("{path}: {:?} {:?}, {:?} {:?}", face(one), names(one), face(other), names(other)));
+    let field_names = |node: &Node| node.fields().map(|(name, _)| name.to_owned()).collect::<Vec<_>>();
+    if attributes(left) != attributes(right) || field_names(left) != field_names(right) {
+        return Some(format!(
+            "{path}: {:?} {:?}, {:?} {:?}",
+            attributes(left),
+            field_names(left),
+            attributes(right),
+            field_names(right)
+        ));
     }
-    let fields = one.fields().map(|(name, field)| (format!("{path}.{name}"), Some(field), other.child(name)));
-    let inner =
-        [(format!("{path}[]"), one.item(), other.item()), (format!("{path}{{}}"), one.values(), other.values())];
-    fields.chain(inner).find_map(|(path, one, other)| match (one, other) {
-        (Some(one), Some(other)) => differing(&path, one, other, places),
+    let fields = left.fields().map(|(name, field)| (format!("{path}.{name}"), Some(field), right.child(name)));
+    let elements =
+        [(format!("{path}[]"), left.item(), right.item()), (format!("{path}{{}}"), left.values(), right.values())];
+    fields.chain(elements).find_map(|(path, left, right)| match (left, right) {
+        (Some(left), Some(right)) => differing(&path, left, right, node_count),
         (None, None) => None,
         _ => Some(path),
     })

@@ -1,0 +1,41 @@
+//! Paths of the third-party test data, which is not part of this repository.
+//!
+//! The data is in `../shared/data`. A test that needs it has an attribute such as
+//! `#[test_with::path(../shared/data/pxc-operator)]`, and is ignored if that folder is missing at compile time.
+//! To use another folder, set `LEEWARD_DATA` and pass `--include-ignored`.
+
+use std::path::{Path, PathBuf};
+
+/// Returns the data folder, which may not exist.
+pub(crate) fn root() -> PathBuf {
+    path_from_env("LEEWARD_DATA").unwrap_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/data"))
+}
+
+/// Returns the folder of the data set `name`. Panics if it is missing.
+pub(crate) fn folder(name: &str) -> PathBuf {
+    let folder = root().join(name);
+    assert!(folder.is_dir(), "this test needs `{}` (set LEEWARD_DATA)", folder.display());
+    folder
+}
+
+/// Returns the folder with the CRDs and sample manifests of each operator version. Panics if it is missing.
+pub(crate) fn operator_files() -> PathBuf {
+    folder("pxc-operator")
+}
+
+/// Returns the folder of the kustomize corpora, which may not exist. `LEEWARD_CORPUS` overrides it.
+pub(crate) fn corpus_root() -> PathBuf {
+    path_from_env("LEEWARD_CORPUS").unwrap_or_else(|| root().join("kustomize-corpus"))
+}
+
+/// Returns the corpus `real` (public repositories) or `krusty` (kustomize's own tests). Panics if it is missing.
+pub(crate) fn kustomize_corpus(name: &str) -> PathBuf {
+    let folder = corpus_root().join(name);
+    assert!(folder.is_dir(), "this test needs `{}` (set LEEWARD_CORPUS)", folder.display());
+    folder
+}
+
+#[expect(clippy::disallowed_methods, reason = "tests find their data through the environment")]
+fn path_from_env(name: &str) -> Option<PathBuf> {
+    std::env::var_os(name).map(PathBuf::from)
+}
