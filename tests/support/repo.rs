@@ -1,220 +1,352 @@
-//! A GitOps repository in a temporary folder, and the program run on it with a pinned clock and a clean environment.
+//! [`TestRepo`] is a Git repository in a temporary directory. It runs `git` and the `leeward` binary with a fixed clock
+//! and none of the machine's settings, so commit ids and output are the same everywhere.
 
 use std::collections::BTreeMap;
+use std::ffi::{OsStr, OsString};
+use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, Output, Stdio};
+use std::sync::Arc;
 
+use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::support::skip::skip;
+use crate::support::{git, suggestions};
 
-use crate::support::suggestions;
+/// The path of the binary under test.
+pub(crate) const LEEWARD: &str = env!("CARGO_BIN_EXE_leeward");
 
-/// The instant of every run.
+/// The time that leeward sees in every run.
 pub(crate) const NOW: &str = "2026-11-22T10:00:00Z";
 
-/// A repository and a home of its own.
-pub(crate) struct World {
-    /// Keeps the folder while the test runs.
-    keep: TempDir,
+/// A CA bundle with one certificate. It loads much faster than the system's bundle.
+const CA_BUNDLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/unused-ca.crt");
+
+pub(crate) type World = TestRepo; // MOVED
+
+/// A Git repository inside a temporary directory, which is also `HOME` for all commands.
+pub(crate) struct TestRepo {
+    /// Shared with the clones and remotes of this repository.
+    home: Arc<TempDir>,
+    path: PathBuf,
+    extra_env: BTreeMap<String, String>,
 }
 
-/// What a run of the program came to.
+/// The exit code and output of a finished command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Run {
-    /// The exit code.
+    /// The exit code, or -1 if a signal ended the process.
     pub(crate) code: i32,
-    /// The answer.
     pub(crate) stdout: String,
-    /// Everything else.
     pub(crate) stderr: String,
 }
 
 impl Run {
-    /// Runs a command without input to its end, and types what it suggests.
+    /// Runs a command without input. If it is leeward, also checks the commands that it suggests.
+    // RENAME: from_command
     pub(crate) fn of(command: &mut Command) -> Self {
-        let output = command.stdin(Stdio::null()).output().unwrap();
-        let run = Self {
-            code: output.status.code().unwrap_or(-1),
-            stdout: String::from_utf8(output.stdout).unwrap(),
-            stderr: String::from_utf8(output.stderr).unwrap(),
-        };
+        let run = Self::from_output(command.stdin(Stdio::null()).output().unwrap());
         suggestions::check(command, &run);
         run
     }
+
+    pub(crate) fn from_output(output: Output) -> Self {
+        Self {
+            code: output.status.code().unwrap_or(-1),
+            stdout: String::from_utf8(output.stdout).unwrap(),
+            stderr: String::from_utf8(output.stderr).unwrap(),
+        }
+    }
+
+    /// Asserts that the exit code is 0.
+    #[track_caller]
+    pub(crate) fn success(self) -> Self {
+        assert_eq!(self.code, 0, "{}{}", self.stdout, self.stderr);
+        self
+    }
+
+    /// Parses stdout as JSON.
+    #[track_caller]
+    pub(crate) fn json(&self) -> Value {
+        serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("stdout is not JSON: {error}\n{self:#?}"))
+    }
 }
 
-impl World {
-    /// Returns an empty repository whose branch is `main`.
+impl TestRepo {
+    /// Creates a repository without commits, on the branch `main`.
     pub(crate) fn empty() -> Self {
-        let world = Self { keep: TempDir::new().unwrap() };
-        std::fs::create_dir(world.repo()).unwrap();
-        world.git(&["init", "-q", "-b", "main"]);
-        world
+        let home = Arc::new(TempDir::new().unwrap());
+        let path = home.path().join("repo");
+        fs::create_dir(&path).unwrap();
+
+        let repo = Self { home, path, extra_env: BTreeMap::new() };
+        repo.git(&["init", "-q", "-b", "main"]);
+        repo
     }
 
-    /// Returns the repository that the examples and the demo start from, committed.
+    /// Creates a repository with one commit that holds the given paths and contents.
+    pub(crate) fn with_files(files: impl IntoIterator<Item = (impl AsRef<str>, impl AsRef<str>)>) -> Self {
+        let repo = Self::empty();
+        for (path, text) in files {
+            repo.write(path.as_ref(), text.as_ref());
+        }
+        repo.commit("first");
+        repo
+    }
+
+    /// Creates a repository with one commit that holds `overlays/gitops`, the input of the examples and the demo.
     pub(crate) fn gitops() -> Self {
-        let world = Self::empty();
-        copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), &world.repo());
-        world.commit("first");
-        world
+        let repo = Self::empty();
+        copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), &repo.path);
+        repo.commit("first");
+        repo
     }
 
-    /// Returns the top of the work tree.
+    /// Returns a handle for another repository in the same temporary directory. Does not create it.
+    pub(crate) fn sibling(&self, name: &str) -> Self {
+        Self { home: Arc::clone(&self.home), path: self.home.path().join(name), extra_env: self.extra_env.clone() }
+    }
+
+    /// Clones this repository into a sibling directory. `options` are passed to `git clone`.
+    pub(crate) fn clone_to(&self, name: &str, options: &[&str]) -> Self {
+        let clone = self.sibling(name);
+        let url = format!("file://{}", self.path.display());
+        self.git(&[&["clone", "-q"], options, &[url.as_str(), clone.path.to_str().unwrap()]].concat());
+        clone
+    }
+
+    /// Creates the bare sibling `NAME.git`, adds it as a remote, pushes `main` to it and returns it.
+    pub(crate) fn add_remote(&self, name: &str) -> Self {
+        let remote = self.sibling(&format!("{name}.git"));
+        let path = remote.path.to_str().unwrap();
+        self.git(&["init", "-q", "--bare", "-b", "main", path]);
+        self.git(&["remote", "add", name, path]);
+        self.git(&["push", "-q", name, "main"]);
+        remote
+    }
+
+    /// Sets an environment variable for all later commands, including `git`.
+    pub(crate) fn set_env(&mut self, name: &str, value: &str) {
+        self.extra_env.insert(name.to_owned(), value.to_owned());
+    }
+
+    /// Returns the root of the work tree, or the directory of a bare repository.
+    // RENAME: path
     pub(crate) fn repo(&self) -> PathBuf {
-        self.keep.path().join("repo")
+        self.path.clone()
     }
 
-    /// Writes a file of the work tree.
+    /// Returns the temporary directory that contains the repository.
+    // RENAME: temp_dir
+    pub(crate) fn top(&self) -> &Path {
+        self.home.path()
+    }
+
+    /// Writes a file in the work tree and creates its parent directories.
     pub(crate) fn write(&self, path: &str, text: &str) {
-        let path = self.repo().join(path);
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(path, text).unwrap();
+        let path = self.path.join(path);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
     }
 
-    /// Reads a file of the work tree.
     pub(crate) fn read(&self, path: &str) -> String {
-        std::fs::read_to_string(self.repo().join(path)).unwrap()
+        fs::read_to_string(self.path.join(path)).unwrap()
     }
 
-    /// Replaces a text, which has to be there, in a file of the work tree.
+    pub(crate) fn append(&self, path: &str, text: &str) {
+        self.write(path, &(self.read(path) + text));
+    }
+
+    /// Replaces every occurrence of `from` in a file of the work tree. Panics if there is none.
+    #[track_caller]
     pub(crate) fn replace(&self, path: &str, from: &str, to: &str) {
         let text = self.read(path);
         assert!(text.contains(from), "`{from}` is not in {path}:\n{text}");
         self.write(path, &text.replace(from, to));
     }
 
-    /// Commits everything in the work tree and returns the id.
+    /// Commits the whole work tree and returns the commit id.
     pub(crate) fn commit(&self, message: &str) -> String {
         self.git(&["add", "-A"]);
         self.git(&["commit", "-q", "--allow-empty", "-m", message]);
-        self.git(&["rev-parse", "HEAD"])
+        self.rev_parse("HEAD")
     }
 
-    /// Runs git, which has to succeed, and returns what it printed.
-    pub(crate) fn git(&self, args: &[&str]) -> String {
-        let output = self.command("git").current_dir(self.repo()).args(args).output().unwrap();
-        assert!(output.status.success(), "git {args:?}: {}", String::from_utf8_lossy(&output.stderr));
-        String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+    /// Commits one file on an existing branch, switches back to `main` and returns the commit id.
+    pub(crate) fn commit_on(&self, branch: &str, path: &str, text: &str) -> String {
+        self.git(&["switch", "-q", branch]);
+        self.write(path, text);
+        let id = self.commit(&format!("edit {path}"));
+        self.git(&["switch", "-q", "main"]);
+        id
     }
 
-    /// Returns a file of a revision.
+    /// Merges a branch into the current one, as a fast-forward if possible.
+    pub(crate) fn merge(&self, branch: &str) {
+        self.git(&["merge", "-q", "--no-edit", branch]);
+    }
+
+    /// Returns the object id of a revision.
+    pub(crate) fn rev_parse(&self, revision: &str) -> String {
+        self.git(&["rev-parse", "--verify", revision])
+    }
+
+    /// Returns the content of a file at a revision, with exactly one trailing newline.
     pub(crate) fn show(&self, revision: &str, path: &str) -> String {
         self.git(&["show", &format!("{revision}:{path}")]) + "\n"
     }
 
-    /// Runs the program in the repository.
+    /// Runs git, asserts that it succeeds, and returns stdout without trailing whitespace.
+    #[track_caller]
+    pub(crate) fn git(&self, args: &[&str]) -> String {
+        let output = self.try_git(args);
+        assert!(output.status.success(), "git {args:?}: {}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).trim_end().to_owned()
+    }
+
+    /// Runs git, which may fail.
+    pub(crate) fn try_git(&self, args: &[&str]) -> Output {
+        self.command("git").current_dir(&self.path).args(args).output().unwrap()
+    }
+
+    /// Runs leeward in the repository.
     pub(crate) fn leeward(&self, args: &[&str]) -> Run {
         self.leeward_with(args, &[])
     }
 
-    /// Runs the program in the repository with variables.
-    pub(crate) fn leeward_with(&self, args: &[&str], variables: &[(&str, &str)]) -> Run {
-        self.run(&[], args, variables)
+    /// Runs leeward with the output of `--details`. Uses the variable, so that suggested commands lack the flag.
+    pub(crate) fn leeward_details(&self, args: &[&str]) -> Run {
+        self.leeward_with(args, &[("LEEWARD_DETAILS", "1")])
     }
 
-    /// Runs the program in the repository through another one, such as `setpriv`, with variables.
-    pub(crate) fn run(&self, through: &[&str], args: &[&str], variables: &[(&str, &str)]) -> Run {
-        let words: Vec<&str> = through.iter().chain([&env!("CARGO_BIN_EXE_leeward")]).copied().collect();
-        let mut command = self.command(words[0]);
-        command.current_dir(self.repo()).args(&words[1..]).args(args).env("LEEWARD_NOW", NOW);
-        command.envs(variables.iter().copied());
-        Run::of(&mut command)
+    /// Runs leeward with additional environment variables.
+    // RENAME: leeward_with_env
+    pub(crate) fn leeward_with(&self, args: &[&str], env: &[(&str, &str)]) -> Run {
+        self.run(&[], args, env)
     }
 
-    /// Returns the folder that holds the repository.
-    pub(crate) fn top(&self) -> &Path {
-        self.keep.path()
+    /// Runs leeward through a wrapper command such as `setpriv`, or directly if `wrapper` is empty.
+    // RENAME: leeward_through
+    pub(crate) fn run(&self, wrapper: &[&str], args: &[&str], env: &[(&str, &str)]) -> Run {
+        let argv = [wrapper, &[LEEWARD], args].concat();
+        Run::of(self.command_in_repo(argv[0]).args(&argv[1..]).envs(env.iter().copied()))
     }
 
-    /// Returns a command with the environment of the tests alone.
-    pub(crate) fn command(&self, program: &str) -> Command {
-        let mut command = Command::new(program);
-        command.env_clear().env("PATH", path()).env("HOME", self.keep.path()).env("LC_ALL", "C");
-        // Most tests look for one fact among all.
-        command.env("LEEWARD_DETAILS", "1");
-        for (key, value) in [("GIT_CONFIG_GLOBAL", "/dev/null"), ("GIT_CONFIG_SYSTEM", "/dev/null")] {
-            command.env(key, value);
-        }
-        for part in ["AUTHOR", "COMMITTER"] {
-            command.env(format!("GIT_{part}_NAME"), "Pat").env(format!("GIT_{part}_EMAIL"), "pat@example.org");
-            command.env(format!("GIT_{part}_DATE"), "2026-11-22T09:00:00Z");
-        }
+    /// Prepares a leeward command, for tests that pipe input, send signals or skip the check of suggestions.
+    pub(crate) fn leeward_command(&self, args: &[&str]) -> Command {
+        let mut command = self.command_in_repo(LEEWARD);
+        command.args(args);
         command
     }
 
-    /// Returns every file of the work tree, the index, the head, and every ref: what a refused run must leave as it was.
+    /// Prepares `sh -c SCRIPT` in the repository, with leeward in `PATH`.
+    pub(crate) fn shell_command(&self, script: &str) -> Command {
+        let mut command = self.command_in_repo("sh");
+        command.args(["-c", script]).env("PATH", search_path_with_leeward());
+        command
+    }
+
+    /// Prepares a command that runs in the repository at the time [`NOW`].
+    pub(crate) fn command_in_repo(&self, program: &str) -> Command {
+        let mut command = self.command(program);
+        command.current_dir(&self.path).env("LEEWARD_NOW", NOW).envs(&self.extra_env);
+        command
+    }
+
+    /// Prepares a command with the test environment. Sets neither the working directory nor the time.
+    pub(crate) fn command(&self, program: &str) -> Command {
+        let mut command = isolated_command(program, self.home.path());
+        command.envs(&self.extra_env);
+        command
+    }
+
+    /// Returns all files of the work tree and of `.git` except the objects, to check that a run changed nothing.
     pub(crate) fn snapshot(&self) -> BTreeMap<PathBuf, Vec<u8>> {
         let mut files = BTreeMap::new();
-        collect(&self.repo(), &mut files);
-        let objects = self.repo().join(".git/objects");
+        collect_files(&self.path, &mut files);
+
+        let objects = self.path.join(".git/objects");
         files.retain(|path, _| !path.starts_with(&objects));
         files
     }
 }
 
-/// Returns the `PATH` of this machine.
-#[expect(clippy::disallowed_methods, reason = "tests find programs through the environment")]
-pub(crate) fn path() -> std::ffi::OsString {
-    std::env::var_os("PATH").unwrap_or_default()
+/// Prepares a command that inherits only `PATH` from the environment and has a fixed Git identity.
+pub(crate) fn isolated_command(program: impl AsRef<OsStr>, home: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.env_clear().env("PATH", path()).env("HOME", home).env("SSL_CERT_FILE", CA_BUNDLE);
+    git::pinned(&mut command);
+    command
 }
 
-/// Returns whether a program that builds is there, for a test that judges by it; says which one does without.
-pub(crate) fn has_program(test: &str) -> bool {
-    let found = std::env::split_paths(&path())
-        .any(|folder| ["kustomize", "kubectl"].iter().any(|name| folder.join(name).is_file()));
-    if !found {
-        skip(Some("program"), test, "no `kustomize` and no `kubectl` program in `PATH`");
-    }
-    found
+/// Returns the `PATH` of the test process.
+// RENAME: search_path
+pub(crate) fn path() -> OsString {
+    variable("PATH").unwrap_or_default()
 }
 
-/// Builds a folder with the program of this machine.
+/// Returns a `PATH` in which `leeward` is the binary under test.
+pub(crate) fn search_path_with_leeward() -> OsString {
+    let mut directories = vec![Path::new(LEEWARD).parent().unwrap().to_owned()];
+    directories.extend(std::env::split_paths(&path()));
+    std::env::join_paths(directories).unwrap()
+}
+
+fn is_installed(program: &str) -> bool {
+    std::env::split_paths(&path()).any(|directory| directory.join(program).is_file())
+}
+
+// MOVED: delete with its last caller.
+pub(crate) fn has_program(_test: &str) -> bool {
+    is_installed("kustomize") || is_installed("kubectl")
+}
+
+/// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's builder.
+// RENAME: kustomize_build
 pub(crate) fn build(folder: &Path) -> String {
-    let kustomize = std::env::split_paths(&path()).any(|bin| bin.join("kustomize").is_file());
-    let (program, verb) = if kustomize { ("kustomize", "build") } else { ("kubectl", "kustomize") };
-    let output = Command::new(program).arg(verb).arg(folder).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
-    String::from_utf8(output.stdout).unwrap()
+    let (program, subcommand) =
+        if is_installed("kustomize") { ("kustomize", "build") } else { ("kubectl", "kustomize") };
+    let output = Command::new(program).arg(subcommand).arg(folder).output();
+    Run::from_output(output.expect("this test needs `kustomize` or `kubectl` in PATH")).success().stdout
 }
 
-/// Returns a variable of the environment.
-#[expect(clippy::disallowed_methods, reason = "a variable says whether to write the examples")]
-pub(crate) fn variable(name: &str) -> Option<std::ffi::OsString> {
+/// Returns an environment variable of the test process.
+#[expect(clippy::disallowed_methods, reason = "tests are configured through the environment")]
+// RENAME: env_var
+pub(crate) fn variable(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }
 
-/// Returns every file below a folder, by its path there.
+/// Reads all files below a folder, keyed by their relative path. A missing folder has no files.
 pub(crate) fn files_below(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = BTreeMap::new();
     if folder.is_dir() {
-        collect(folder, &mut files);
+        collect_files(folder, &mut files);
     }
     files.into_iter().map(|(path, bytes)| (path.strip_prefix(folder).unwrap().to_owned(), bytes)).collect()
 }
 
-/// Copies a folder.
+/// Copies a directory recursively.
+// RENAME: copy_dir
 pub(crate) fn copy(from: &Path, to: &Path) {
-    std::fs::create_dir_all(to).unwrap();
-    for entry in std::fs::read_dir(from).unwrap() {
+    fs::create_dir_all(to).unwrap();
+    for entry in fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
         if entry.file_type().unwrap().is_dir() {
             copy(&entry.path(), &to.join(entry.file_name()));
         } else {
-            std::fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+            fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
         }
     }
 }
 
-/// Adds every file below a folder.
-fn collect(folder: &Path, files: &mut BTreeMap<PathBuf, Vec<u8>>) {
-    for entry in std::fs::read_dir(folder).unwrap() {
+fn collect_files(folder: &Path, files: &mut BTreeMap<PathBuf, Vec<u8>>) {
+    for entry in fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         if path.is_dir() && !path.is_symlink() {
-            collect(&path, files);
+            collect_files(&path, files);
         } else if path.is_file() {
-            files.insert(path.clone(), std::fs::read(&path).unwrap());
+            files.insert(path.clone(), fs::read(&path).unwrap());
         }
     }
 }
