@@ -6,6 +6,7 @@ pub(crate) mod action;
 pub(crate) mod data;
 pub(crate) mod fields;
 pub(crate) mod git;
+pub(crate) mod http;
 pub(crate) mod kube_api;
 pub(crate) mod merged_incident;
 pub(crate) mod random;

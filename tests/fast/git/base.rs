@@ -2,7 +2,7 @@
 
 use leeward::failure::Kind;
 
-use crate::support::git::{BRANCH, Repo, assert_fails, propose, usual};
+use crate::git::fixture::{BRANCH, Repo, assert_fails, propose, usual};
 
 /// Returns the name of the default base.
 fn name(repo: &Repo) -> String {

@@ -3,8 +3,8 @@
 use leeward::failure::Kind;
 use leeward::git::{Draft, Repository, Signing};
 
+use crate::git::fixture::{BRANCH, INCIDENT, MESSAGE, Repo, assert_fails, files, now, propose, usual};
 use crate::git::worker::{command, run};
-use crate::support::git::{BRANCH, INCIDENT, MESSAGE, Repo, assert_fails, files, now, propose, usual};
 
 /// Prepares the usual proposal, lets something happen, commits.
 fn commit_after(repo: &Repo, happens: impl FnOnce(&Repository)) -> anyhow::Result<()> {

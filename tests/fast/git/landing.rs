@@ -2,7 +2,7 @@
 
 use leeward::git::{Landing, Repository};
 
-use crate::support::git::{BRANCH, INCIDENT, OVERLAY, Repo, propose, usual};
+use crate::git::fixture::{BRANCH, INCIDENT, OVERLAY, Repo, propose, usual};
 
 /// Returns what became of the usual change in `main`.
 fn landing(repo: &Repository) -> Landing {

@@ -2,6 +2,7 @@
 
 mod base;
 mod commit;
+mod fixture;
 mod landing;
 mod open;
 mod people;

@@ -5,7 +5,7 @@ use std::process::Command;
 use leeward::failure::{Kind, hint_of};
 use leeward::git::{Outcome, Repository};
 
-use crate::support::git::{BRANCH, OVERLAY, Repo, assert_fails, files, pinned, propose, usual};
+use crate::git::fixture::{BRANCH, OVERLAY, Repo, assert_fails, files, pinned, propose, usual};
 use crate::support::skip::skip;
 
 /// Opens and expects a refusal whose hint, run in the repository, mends it.

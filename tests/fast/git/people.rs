@@ -3,10 +3,10 @@
 use leeward::failure::Kind;
 use leeward::git::Outcome;
 
-use crate::support::git::{BRANCH, KUSTOMIZATION, OVERLAY, Repo, assert_fails, changes, files, propose, usual};
+use crate::git::fixture::{BRANCH, KUSTOMIZATION, OVERLAY, Repo, assert_fails, changes, files, propose, usual};
 
 /// The usual proposal with another overlay.
-fn other() -> crate::support::git::Changes {
+fn other() -> crate::git::fixture::Changes {
     let mut changes = usual();
     changes.extend(files(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
     changes

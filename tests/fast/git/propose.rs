@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use leeward::failure::Kind;
 use leeward::git::{Draft, Outcome};
 
-use crate::support::git::{
+use crate::git::fixture::{
     BRANCH, INCIDENT, KUSTOMIZATION, MESSAGE, OVERLAY, Repo, assert_fails, changes, files, propose, usual,
 };
 

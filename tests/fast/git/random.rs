@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use leeward::git::Outcome;
 
-use crate::support::git::{BRANCH, Changes, KUSTOMIZATION, OVERLAY, Repo, changes, files, propose};
+use crate::git::fixture::{BRANCH, Changes, KUSTOMIZATION, OVERLAY, Repo, changes, files, propose};
 
 /// A small generator, so that every run tells the same stories.
 struct Dice(u64);

@@ -6,7 +6,7 @@ use std::process::Command;
 use leeward::failure::Kind;
 use leeward::git::{Draft, Signing};
 
-use crate::support::git::{BRANCH, INCIDENT, MESSAGE, Repo, assert_fails, now, propose, usual};
+use crate::git::fixture::{BRANCH, INCIDENT, MESSAGE, Repo, assert_fails, now, propose, usual};
 use crate::support::script::script;
 use crate::support::skip::skip;
 

@@ -4,7 +4,7 @@ use std::process::{Command, Stdio};
 
 use leeward::kustomize::files::{Entry, Files as _};
 
-use crate::support::git::{Repo, pinned};
+use crate::git::fixture::{Repo, pinned};
 
 /// Returns a repository with everything a tree can hold.
 fn full() -> Repo {

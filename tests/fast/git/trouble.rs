@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use leeward::git::Outcome;
 
+use crate::git::fixture::{BRANCH, Repo, propose, usual};
 use crate::git::worker::{command, run};
-use crate::support::git::{BRANCH, Repo, propose, usual};
 use crate::support::skip::skip;
 
 /// Runs a shell line; it must succeed.

@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 use std::time::Instant;
 
+use crate::git::fixture::Repo;
 use crate::git::tree::feed;
-use crate::support::git::Repo;
 
 #[test]
 fn walks_20_000_files_in_tens_of_milliseconds() {

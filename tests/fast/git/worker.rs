@@ -7,7 +7,7 @@ use std::process::Command;
 use leeward::failure::{hint_of, kind_of};
 use leeward::git::Repository;
 
-use crate::support::git::{Repo, propose, usual};
+use crate::git::fixture::{Repo, propose, usual};
 
 /// Names the repository to work in; without it the worker does nothing.
 const WORK: &str = "LEEWARD_TEST_WORK";
@@ -60,5 +60,5 @@ fn works() {
 fn says_the_same_in_a_process_of_its_own() {
     let repo = Repo::new();
     let said = run(&mut command(&[], &repo.dir));
-    assert_eq!(said, [format!("ok {}", repo.id(crate::support::git::BRANCH))]);
+    assert_eq!(said, [format!("ok {}", repo.id(crate::git::fixture::BRANCH))]);
 }

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use leeward::git::Push;
 
+use crate::git::fixture::BRANCH;
 use crate::git::push::server::{Act, Request, can_serve};
 use crate::git::push::world::{World, assert_push, failure, publish_at};
-use crate::support::git::BRANCH;
 
 /// Decides once by an act where a claim holds, and serves everything else.
 fn once(is_it: fn(&Request) -> bool, act: Act) -> impl FnMut(&Request) -> Act + Send {
@@ -82,14 +82,14 @@ fn ends_git_when_the_time_is_over() {
     world.server().rule(|_| Act::Hang);
     let start = Instant::now();
     let repo = world.clone.open();
-    let publication = publish_at(&repo, "one\n", crate::support::git::now(), Duration::from_millis(500)).unwrap();
+    let publication = publish_at(&repo, "one\n", crate::git::fixture::now(), Duration::from_millis(500)).unwrap();
     assert!(matches!(publication.push, Push::Unreachable { .. }), "{publication:?}");
     assert!(failure(&publication).1.contains("no answer within 0.5 s"));
     assert!(start.elapsed() < Duration::from_secs(30));
     assert_eq!(world.clone.id(BRANCH), publication.commit.id);
 
     world.server().rule(once(Request::is_push, Act::Hang));
-    let publication = publish_at(&repo, "one\n", crate::support::git::now(), Duration::from_secs(5)).unwrap();
+    let publication = publish_at(&repo, "one\n", crate::git::fixture::now(), Duration::from_secs(5)).unwrap();
     assert!(matches!(publication.push, Push::Unreachable { .. }), "{publication:?}");
     assert!(!world.is_published());
 }

@@ -5,10 +5,10 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 
+use crate::git::fixture::Repo;
 use crate::git::push::server::{Act, can_serve};
 use crate::git::push::worker::{command, run};
 use crate::git::push::world::{World, hook, program};
-use crate::support::git::Repo;
 use crate::support::skip::skip;
 
 /// The credential that must not get anywhere.

@@ -4,9 +4,9 @@ use std::fmt::Write as _;
 
 use leeward::git::Push;
 
+use crate::git::fixture::{BRANCH, KUSTOMIZATION, OVERLAY};
 use crate::git::push::server::can_serve;
 use crate::git::push::world::{World, assert_push, parents};
-use crate::support::git::{BRANCH, KUSTOMIZATION, OVERLAY};
 
 /// Asserts the usual way in a world.
 fn goes_the_usual_way(world: &World) {

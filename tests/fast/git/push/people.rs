@@ -3,8 +3,8 @@
 use leeward::failure::Kind;
 use leeward::git::Push;
 
+use crate::git::fixture::{BRANCH, OVERLAY, assert_fails};
 use crate::git::push::world::{World, assert_push, parents};
-use crate::support::git::{BRANCH, OVERLAY, assert_fails};
 
 /// Returns whether the remote's branch holds a commit.
 fn holds(world: &World, id: &str) -> bool {

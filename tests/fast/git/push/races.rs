@@ -6,9 +6,9 @@ use std::sync::{Arc, Mutex};
 use leeward::failure::Kind;
 use leeward::git::{Destination, Offer, Push};
 
+use crate::git::fixture::{BRANCH, OVERLAY, Repo, assert_fails, now};
 use crate::git::push::server::{Act, Request, can_serve};
 use crate::git::push::world::{TIME, World, assert_push, commit_at, hook, overlay, person, publish_at, to_branch};
-use crate::support::git::{BRANCH, OVERLAY, Repo, assert_fails, now};
 
 /// How many rounds, 10 unless the long run asks for more.
 fn rounds() -> usize {

@@ -2,9 +2,9 @@
 
 use leeward::git::{Bar, Destination, Push};
 
+use crate::git::fixture::{BRANCH, now};
 use crate::git::push::server::can_serve;
 use crate::git::push::world::{TIME, World, commit_at, failure, hook, offer, overlay, to_branch};
-use crate::support::git::{BRANCH, now};
 
 /// Publishes to a remote whose hook refuses, and returns bar, hint and fact.
 fn refused(world: &World, lines: &str) -> (Bar, String, String) {

@@ -3,10 +3,10 @@
 use leeward::failure::Kind;
 use leeward::git::{Destination, Push};
 
+use crate::git::fixture::{BRANCH, Repo, assert_fails};
 use crate::git::push::world::{
     TIME, World, assert_push, commit_at, failure, offer, overlay, parents, publish, to_branch,
 };
-use crate::support::git::{BRANCH, Repo, assert_fails};
 
 #[test]
 fn refuses_a_remote_that_is_none() {
@@ -69,7 +69,7 @@ fn goes_to_the_remote_that_is_named() {
     let repo = world.clone.open();
     let remote = repo.remote_for(Some("second"), TIME).unwrap();
     let made = remote
-        .publish(&to_branch(), |_| Ok(Some(offer(commit_at(&repo, &overlay("one\n"), crate::support::git::now())?))));
+        .publish(&to_branch(), |_| Ok(Some(offer(commit_at(&repo, &overlay("one\n"), crate::git::fixture::now())?))));
     assert_push(&made.unwrap().unwrap(), &Push::Pushed, 1);
     assert_eq!(second.id(BRANCH), world.clone.id(&format!("refs/remotes/second/{BRANCH}")));
     assert!(!world.is_published());
@@ -130,8 +130,8 @@ fn publishes_from_a_bare_clone_a_linked_work_tree_and_a_clone_of_one_branch() {
         let draft = leeward::git::Draft { base: &base, branch: BRANCH, changes: &changes, incident: "minio-a" };
         let commit = repo.commit(
             repo.prepare(&draft)?,
-            crate::support::git::MESSAGE,
-            crate::support::git::now(),
+            crate::git::fixture::MESSAGE,
+            crate::git::fixture::now(),
             leeward::git::Signing::Never,
         )?;
         Ok(Some(offer(commit)))

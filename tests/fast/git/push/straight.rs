@@ -3,9 +3,9 @@
 use leeward::failure::Kind;
 use leeward::git::{Destination, Draft, Publication, Push, Repository, Signing};
 
+use crate::git::fixture::{BRANCH, INCIDENT, MESSAGE, OVERLAY, assert_fails, now};
 use crate::git::push::server::{Act, can_serve};
 use crate::git::push::world::{TIME, World, assert_push, offer, overlay, parents, person};
-use crate::support::git::{BRANCH, INCIDENT, MESSAGE, OVERLAY, assert_fails, now};
 
 /// Publishes to a branch of the remote, from a base.
 fn publish_to(repo: &Repository, branch: &str, base: &str) -> anyhow::Result<Option<Publication>> {
@@ -39,7 +39,7 @@ fn begins_again_on_what_somebody_pushed_meanwhile() {
         return;
     }
     let world = World::http();
-    let other = crate::support::git::Repo::at(world.other.dir.clone());
+    let other = crate::git::fixture::Repo::at(world.other.dir.clone());
     let mut is_done = false;
     world.server().rule(move |request| {
         if request.is_offer() && !std::mem::replace(&mut is_done, true) {

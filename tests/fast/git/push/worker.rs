@@ -45,7 +45,7 @@ pub(crate) fn run(command: &mut Command) -> (String, String) {
 fn works() {
     let Ok(dir) = std::env::var(WORK) else { return };
     let made =
-        Repository::open(Path::new(&dir)).and_then(|repo| publish_at(&repo, "one\n", crate::support::git::now(), TIME));
+        Repository::open(Path::new(&dir)).and_then(|repo| publish_at(&repo, "one\n", crate::git::fixture::now(), TIME));
     match made {
         Ok(made) => println!("\nsaid: {:?} {:?}", made.push, made.failure),
         Err(error) => println!("\nsaid: {} {:?} {error:#}", kind_of(&error).word(), hint_of(&error)),

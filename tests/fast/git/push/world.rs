@@ -8,8 +8,8 @@ use std::time::Duration;
 use leeward::git::{Commit, Destination, Draft, Offer, Publication, Push, Repository, Signing, TRIES};
 use tempfile::TempDir;
 
+use crate::git::fixture::{BRANCH, Changes, INCIDENT, MESSAGE, Repo, files, pinned};
 use crate::git::push::server::Server;
-use crate::support::git::{BRANCH, Changes, INCIDENT, MESSAGE, Repo, files, pinned};
 
 /// How long a call of git may take, where the test is not about that.
 pub(crate) const TIME: Duration = Duration::from_mins(1);
@@ -112,7 +112,7 @@ pub(crate) fn parents(repo: &Repo, revision: &str) -> String {
 /// Returns the changes of a proposal with a text in the overlay.
 pub(crate) fn overlay(text: &str) -> Changes {
     let edited = "resources:\n  - cr.yaml\ncomponents: [recovery/minio-a]\n";
-    files(&[(crate::support::git::KUSTOMIZATION, Some(edited)), (crate::support::git::OVERLAY, Some(text))])
+    files(&[(crate::git::fixture::KUSTOMIZATION, Some(edited)), (crate::git::fixture::OVERLAY, Some(text))])
 }
 
 /// Commits changes for what the remote has, at a time.
@@ -134,7 +134,7 @@ pub(crate) fn to_branch() -> Destination<'static> {
 
 /// Publishes from a clone.
 pub(crate) fn publish(clone: &Repo, text: &str) -> anyhow::Result<Publication> {
-    publish_at(&clone.open(), text, crate::support::git::now(), TIME)
+    publish_at(&clone.open(), text, crate::git::fixture::now(), TIME)
 }
 
 /// Publishes from a repository, at a time.
