@@ -275,7 +275,7 @@ impl TestRepo {
 pub(crate) fn isolated_command(program: impl AsRef<OsStr>, home: &Path) -> Command {
     let mut command = Command::new(program);
     command.env_clear().env("PATH", path()).env("HOME", home).env("SSL_CERT_FILE", CA_BUNDLE);
-    git::pinned(&mut command);
+    git::pin_environment(&mut command);
     command
 }
 
