@@ -12,6 +12,7 @@ pub(crate) mod merged_incident;
 pub(crate) mod random;
 pub(crate) mod refusal;
 pub(crate) mod repo;
+pub(crate) mod s3;
 pub(crate) mod schema_diff;
 pub(crate) mod script;
 pub(crate) mod skip;

@@ -137,7 +137,7 @@ fn a_backup_whose_making_nobody_heard_of_may_be_there_and_is_found() {
     let post = "POST /apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups";
     let cut = || {
         let scene = Scene::applied();
-        scene.api.cut(post);
+        scene.api.drop_next_response(post);
         scene
     };
     let ended = cut();
