@@ -12,6 +12,7 @@ mod preview;
 mod probe;
 mod publish;
 mod recovery;
+mod repeat;
 mod status;
 mod verify;
 mod withdraw;
@@ -33,6 +34,7 @@ pub use publish::{CommentArgs, PipelineArgs, PullArgs, PushArgs};
 pub use recovery::{
     Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepositoryArgs, SelectionArgs, TargetArgs,
 };
+pub use repeat::repeat_flags;
 pub use status::{ClockArgs, StatusArgs, StatusForgeArgs, WhichArgs};
 pub use verify::{BackupArgs, ProposalArgs, SecretUse, VerifyArgs, VerifyLiveArgs, WaitArgs};
 pub use withdraw::WithdrawArgs;
@@ -191,6 +193,13 @@ pub struct ClusterArgs {
 }
 
 impl ClusterArgs {
+    /// Returns these flags for a suggested command.
+    pub fn to_flags(&self) -> crate::suggestion::Arguments {
+        crate::suggestion::Arguments::new()
+            .optional_flag("--context", self.context.as_ref())
+            .optional_flag("--kubeconfig", self.kubeconfig.as_deref().map(Path::display))
+    }
+
     /// Returns the flags for a suggested command about a cluster with the context `configured` in `leeward.yaml`.
     #[must_use]
     pub fn for_context(&self, configured: Option<&str>) -> Self {

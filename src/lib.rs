@@ -18,7 +18,8 @@ pub mod verbose;
 pub mod workflow;
 
 pub use leeward_core::{
-    backups, diagnose, discovery, failure, fleet, model, plan, preview, publish, redact, render, report, verify,
+    backups, diagnose, discovery, failure, fleet, lifecycle, model, plan, preview, publish, redact, render, report,
+    suggestion, verify,
 };
 /// The built-in builder.
 pub use leeward_kustomize as kustomize;

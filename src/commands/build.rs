@@ -76,7 +76,7 @@ fn text(path: &Path) -> anyhow::Result<&str> {
 fn absolute(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error {
     let mut causes: Vec<String> = error.chain().map(|cause| with_slash(&cause.to_string(), root)).collect();
     let fact = causes.pop().unwrap_or_default();
-    let failure = Failure { kind: kind_of(error), fact, hint: hint_of(error).map(str::to_owned) };
+    let failure = Failure { kind: kind_of(error), fact, hint: hint_of(error).cloned() };
     causes.into_iter().rev().fold(failure.into(), anyhow::Error::context)
 }
 

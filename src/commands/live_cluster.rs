@@ -83,7 +83,7 @@ impl Selector<'_> {
                 if mismatch.is_certain() {
                     return Err(failure.into());
                 }
-                identity_note = Some(format!("{}; {}", failure.fact, failure.hint.unwrap_or_default()));
+                identity_note = Some(format!("{}; {}", failure.fact, failure.hint_text().unwrap_or_default()));
             }
         }
 

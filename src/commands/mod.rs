@@ -35,8 +35,8 @@ use jiff::Timestamp;
 
 use crate::cli::{Cli, Format, Verb};
 use crate::failure::usage;
-use crate::model::shell::typed_again;
 use crate::report::Report;
+use crate::suggestion::Hint;
 
 /// Ends a screen in an answer: a terminal waits there.
 pub const SCREEN_END: char = '\u{c}';
@@ -121,15 +121,15 @@ pub fn has_repository(cli: &Cli) -> bool {
 
 /// Returns a hint as it is typed after a verb: git runs in the repository that was given; a flag that the verb lacks is no
 /// help.
-pub fn typed_hint(verb: &Verb, hint: &str) -> Option<String> {
-    if let Some(flag) = hint.strip_prefix("--") {
-        let flag = flag.split([' ', '=']).next();
+pub fn typed_hint(verb: &Verb, hint: &Hint) -> Option<Hint> {
+    if let Hint::Flags(flags) = hint {
+        let flag = flags.flag_names().next()?.strip_prefix("--");
         let command = Cli::command();
         let own = command.find_subcommand(verb.name()).into_iter().flat_map(clap::Command::get_arguments);
-        return own.chain(command.get_arguments()).any(|arg| arg.get_long() == flag).then(|| hint.to_owned());
+        return own.chain(command.get_arguments()).any(|arg| arg.get_long() == flag).then(|| hint.clone());
     }
     let (repo, base) = verb.place();
-    Some(typed_again(hint, repo, base))
+    Some(hint.clone().in_repository(repo, base))
 }
 
 /// Returns what failed and why, outermost first, without repeating a cause that the line above already says.

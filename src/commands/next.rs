@@ -8,9 +8,8 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::cli::{Cli, ClusterArgs, IncidentArgs, ProposeArgs, RecoveryArgs};
-use crate::model::incident::{Incident, Stage};
-use crate::model::shell::{git_in, quoted, typed_again};
-use crate::plan::again;
+use crate::model::incident::Stage;
+use crate::model::shell::{git_in, quoted};
 use crate::redact::{self, masked_lines};
 
 /// All verbs with their flags. Putting them together takes longer than most of what a run does, so it is done once.
@@ -117,17 +116,6 @@ pub(super) fn typed(verb: &str, args: &impl Serialize, but: &[&str]) -> Vec<Stri
         }
     }
     words
-}
-
-/// Returns the command that renders an incident again as it stands.
-pub(super) fn rendered(incident: &Incident, repo: &Path, base: Option<&String>) -> String {
-    if incident.stage == Stage::Protect {
-        return typed_again(&again(incident), repo, base.map(String::as_str));
-    }
-    let mut command = Command::new("propose");
-    command.flag("--incident", Some(&incident.id)).flag("--stage", Some(incident.stage.word()));
-    command.flag("--cluster", Some(&incident.cluster.shown())).place(repo, base);
-    command.flag("--confirmed-backup", incident.confirmed_backup.as_ref()).line()
 }
 
 /// Returns the command that pushes a branch, or shows it if there is no remote.

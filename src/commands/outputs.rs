@@ -99,11 +99,11 @@ fn annotations(ended: &Ended) -> String {
             let failure = answer.failure.as_ref().map(|failure| (failure.fact.clone(), failure.hint.clone()));
             (told.findings.clone(), answer.notes.clone(), failure)
         }
-        Err(error) => (Vec::new(), Vec::new(), Some((causes(error).join(": "), hint_of(error).map(str::to_owned)))),
+        Err(error) => (Vec::new(), Vec::new(), Some((causes(error).join(": "), hint_of(error).cloned()))),
     };
     let mut all: Vec<String> = Vec::new();
     if let Some((fact, hint)) = failure {
-        all.push(annotation("error", "leeward", &fact, hint.as_deref()));
+        all.push(annotation("error", "leeward", &fact, hint.map(|hint| hint.to_string()).as_deref()));
     }
     for finding in &findings {
         let weight = match finding.level {
@@ -111,7 +111,7 @@ fn annotations(ended: &Ended) -> String {
             Level::Warn => "warning",
             Level::Note => continue,
         };
-        all.push(annotation(weight, finding.id, &finding.fact, finding.hint.as_deref()));
+        all.push(annotation(weight, finding.id, &finding.fact, finding.hint_text().as_deref()));
     }
     all.extend(notes.iter().map(|note| annotation("notice", "leeward", note, None)));
     let mut said = BTreeSet::new();

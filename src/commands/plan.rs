@@ -48,7 +48,7 @@ pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Re
             report.direct = recovery.direct_script(&repository, &options)?;
         }
         let is_in_base = proven.changes.is_empty();
-        report.next = if is_in_base { after(&recovery, &asked) } else { Some(propose.line()) };
+        report.next = if is_in_base { after(&recovery, &asked) } else { Some(propose.line().into()) };
     }
     Ok(answer(&recovery, &request, (&report, None), format))
 }

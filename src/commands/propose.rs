@@ -67,7 +67,7 @@ fn here(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<(A
     let remotes = repository.remotes()?;
     let repo = &args.recovery.repository.repo;
     report.next = proposal.as_ref().and_then(|proposal| match proposal.branch.as_str() {
-        branch if branch.starts_with("leeward/") => Some(by_hand(repo, &remotes, &recovery.base.name, branch)),
+        branch if branch.starts_with("leeward/") => Some(by_hand(repo, &remotes, &recovery.base.name, branch).into()),
         branch if branch == recovery.base.name => after(&recovery, &args.recovery),
         // Published already: a review comes next, which is nothing to type.
         _ => None,
@@ -107,7 +107,7 @@ fn published(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Resu
         Some(_) if report.files.is_empty() || args.push.push_to.is_some() => after(recovery, &args.recovery),
         Some(proposal) if is_open => {
             let commit = repository.commit_by_id(&proposal.commit).context("the commit is not here")?;
-            Some(previewed(args, &repository.name_with(&branch, &commit)?))
+            Some(previewed(args, &repository.name_with(&branch, &commit)?).into())
         }
         _ => None,
     };

@@ -11,16 +11,18 @@ use super::next::Command;
 use super::reach::access;
 use crate::cli::{Activation, Format, RecoveryArgs, TargetArgs};
 use crate::failure::Failure;
+use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
 use crate::model::config::Config;
-use crate::model::incident::Stage;
 use crate::model::name::{IncidentId, object_name};
 use crate::model::target::{SecretKey, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType, WrittenAs};
 use crate::model::version::Version;
 use crate::model::yaml;
+use crate::plan::ClusterPlan;
 use crate::redact;
 use crate::render::overlay::ActivationMethod::{Append, Component};
-use crate::report::{PlanReport, RefusalLine, verdict_read};
+use crate::report::{ClusterFollowUp, FollowUp, PlanReport, RefusalLine, verdict_read};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::{Diagnosis, Recovery, RecoveryRequest, refusal};
 
 /// The largest diagnosis or verdict that is read.
@@ -106,19 +108,46 @@ fn inline(args: &TargetArgs) -> Result<Option<Target>, Failure> {
     entry.target(args.to.as_deref().unwrap_or(name), WrittenAs::Flags).map(Some)
 }
 
-/// Returns what to type once the stage is in the base: a backup has to succeed before the next stage.
-pub(super) fn after(recovery: &Recovery, args: &RecoveryArgs) -> Option<String> {
-    let waiting = recovery.plan.clusters.iter().find(|plan| plan.stages > 1)?;
-    (recovery.plan.stage == Stage::Protect).then(|| {
-        let mut command = Command::new("verify");
-        command.place(&args.repository.repo, args.repository.base.as_ref());
-        command.flag("--incident", Some(&recovery.plan.incident.to_string()));
-        command.flag("--cluster", Some(&waiting.cluster.id.to_string()));
-        if let Some(look) = &args.incident.look {
-            command.cluster(&look.for_context(recovery.config.context(&waiting.cluster.id)));
-        }
-        command.switch("--test-backup", true).line()
-    })
+/// Returns the command to run once the stage is merged. A cluster that waits for a test backup comes first.
+pub(super) fn after(recovery: &Recovery, args: &RecoveryArgs) -> Option<Hint> {
+    let clusters = &recovery.plan.clusters;
+    let waiting = clusters.iter().find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
+
+    verify_command(recovery, waiting.or(clusters.first())?, args).map(Into::into)
+}
+
+/// Returns the input for the closing sections of the pull request.
+pub(super) fn follow_up(recovery: &Recovery, args: &RecoveryArgs) -> FollowUp {
+    let clusters = recovery.plan.clusters.iter().filter_map(|plan| {
+        Some(ClusterFollowUp { state: plan.state?, verify_command: verify_command(recovery, plan, args) })
+    });
+    let plan_command = match plan_line(args).into() {
+        Hint::Command(command) => *command,
+        _ => SuggestedCommand::leeward(Subcommand::Plan),
+    };
+
+    FollowUp { plan_command, base: args.repository.base.clone(), clusters: clusters.collect() }
+}
+
+fn step_after_merge(plan: &ClusterPlan) -> Option<NextStep> {
+    Some(lifecycle::next_step(plan.state?, Rollout::Merged(BackupEvidence::Unknown)))
+}
+
+fn verify_command(recovery: &Recovery, plan: &ClusterPlan, args: &RecoveryArgs) -> Option<SuggestedCommand> {
+    let step = step_after_merge(plan)?;
+    if step == NextStep::Done {
+        return None;
+    }
+
+    let mut command = SuggestedCommand::leeward(Subcommand::Verify)
+        .in_repository(&args.repository.repo, args.repository.base.as_deref())
+        .flag("--incident", &recovery.plan.incident)
+        .flag("--cluster", &plan.cluster.id);
+    if let Some(access) = &args.incident.look {
+        command = command.append(&access.for_context(recovery.config.context(&plan.cluster.id)).to_flags());
+    }
+
+    Some(command.switch_if("--test-backup", step == NextStep::TakeTestBackup))
 }
 
 /// Returns the answer: the report, and a failure if a guard refused or if the remote or the forge did.
@@ -131,7 +160,7 @@ pub(super) fn answer(
     let failure = failure.or_else(|| recovery.plan.is_refused().then(|| refusal(recovery, request)));
     let line = |failure: &Failure| RefusalLine {
         error: redact::text(&failure.fact),
-        hint: failure.hint.as_deref().map(redact::text),
+        hint: failure.hint.clone().map(|hint| hint.redacted(redact::text)),
     };
     let report = &PlanReport { refusal: failure.as_ref().map(line), ..report.clone() };
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());

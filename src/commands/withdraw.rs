@@ -79,7 +79,7 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Answer>
             },
         }),
         pull_request: pull.map(|kept| pull_line(&kept.pull, kept.did)),
-        next: Some(proposal.next(known.failed.as_ref().filter(|_| is_done && missed.is_none()), open.first())),
+        next: Some(proposal.next(known.failed.as_ref().filter(|_| is_done && missed.is_none()), open.first()).into()),
         open,
         branch: proposal.branch,
     };

@@ -10,6 +10,7 @@ use super::http::Answer;
 use super::kind::Kind;
 use crate::failure::{Failure, outside};
 use crate::redact::Redactor;
+use crate::suggestion::Hint;
 
 /// How many characters of a forge's message are kept.
 const MESSAGE: usize = 400;
@@ -58,7 +59,7 @@ impl Fault {
         matches!(self.reason, Reason::Server | Reason::Unreachable | Reason::TimedOut | Reason::Garbled)
     }
 
-    pub(super) fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub(super) fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.failure.hint = Some(hint.into());
         self
     }

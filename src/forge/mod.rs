@@ -68,7 +68,8 @@ impl Forge {
 
     /// Returns a fault as a failure with its hint.
     fn failure(&self, fault: Fault) -> Failure {
-        let hint = fault.failure.hint.clone().or_else(|| hint(&fault, &self.project, &self.token.variable));
+        let hint =
+            fault.failure.hint.clone().or_else(|| hint(&fault, &self.project, &self.token.variable).map(Into::into));
         Failure { hint, ..fault.failure }
     }
 }

@@ -46,7 +46,7 @@ mod tests {
         let failure =
             fault(git2::Error::from_str("failed to create temporary file '/r/.git/objects/tmp_1f': Permission denied"));
         assert_eq!(failure.fact, "permission denied: cannot write to `/r/.git/objects`");
-        assert_eq!(failure.hint.as_deref(), Some("chmod -R u+w /r/.git/objects"));
+        assert_eq!(failure.hint_text().as_deref(), Some("chmod -R u+w /r/.git/objects"));
         let failure = fault(git2::Error::from_str("object not found - no match for id (3f30d)"));
         assert_eq!(failure.fact, "object `3f30d` is not in the repository");
     }

@@ -64,7 +64,7 @@ impl Repository {
     pub fn head(&self, rev: Option<&str>) -> anyhow::Result<Base> {
         let name = rev.unwrap_or("HEAD");
         let head = self.typed(name).map_err(|error| match error.downcast::<Failure>() {
-            Ok(failure) => Failure { hint: Some("--head REV".to_owned()), ..failure }.into(),
+            Ok(failure) => Failure { hint: Some("--head REV".into()), ..failure }.into(),
             Err(error) => error,
         });
         let mut head = head.with_context(|| format!("failed to resolve revision `{}`", name.escape_debug()))?;

@@ -104,7 +104,7 @@ mod tests {
 
     #[test]
     fn the_name_of_a_namespace_does_not_act_in_a_hint() {
-        let hint = |namespace: &str| missing_namespace(namespace).hint;
+        let hint = |namespace: &str| missing_namespace(namespace).hint_text();
         assert_eq!(hint("pxc").as_deref(), Some("kubectl create namespace pxc"));
         assert_eq!(hint("a; reboot").as_deref(), Some("kubectl create namespace 'a; reboot'"));
         assert_eq!(hint("--server=http://evil"), None);

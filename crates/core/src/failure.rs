@@ -1,6 +1,8 @@
 //! Failures: their kinds, the hint that mends them, the exit codes that scripts depend on.
 //! Any room may make one; only `main` and `report` print one.
 
+use crate::suggestion::Hint;
+
 /// Who has to act, and so the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
@@ -34,13 +36,18 @@ pub struct Failure {
     /// The fact: lower case, the thing in backticks, no final stop.
     pub fact: String,
     /// A command or a field that mends it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 impl Failure {
+    /// Returns the hint as it is printed.
+    pub fn hint_text(&self) -> Option<String> {
+        self.hint.as_ref().map(Hint::to_string)
+    }
+
     /// Returns the failure with its hint.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }
@@ -67,8 +74,8 @@ pub fn kind_of(error: &anyhow::Error) -> Kind {
 }
 
 /// Returns the hint of the outermost failure in the chain that has one.
-pub fn hint_of(error: &anyhow::Error) -> Option<&str> {
-    failures(error).find_map(|failure| failure.hint.as_deref())
+pub fn hint_of(error: &anyhow::Error) -> Option<&Hint> {
+    failures(error).find_map(|failure| failure.hint.as_ref())
 }
 
 /// Returns the failures of a chain, the outermost first.

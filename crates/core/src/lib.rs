@@ -25,6 +25,7 @@ pub mod diagnose;
 pub mod discovery;
 pub mod failure;
 pub mod fleet;
+pub mod lifecycle;
 pub mod model;
 pub mod plan;
 pub mod preview;
@@ -32,6 +33,7 @@ pub mod publish;
 pub mod redact;
 pub mod render;
 pub mod report;
+pub mod suggestion;
 pub mod verify;
 
 pub use leeward_kustomize as kustomize;

@@ -71,7 +71,7 @@ pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow:
         at: now,
         storages: names.into_iter().map(|name| StorageLine::of(name, block.uses(name), &all)).collect(),
         backups: all.iter().zip(sizes).map(|(held, size)| HeldLine::of(held, size)).collect(),
-        next: next(args, &live, &all, &block).filter(|_| copies.is_none()),
+        next: next(args, &live, &all, &block).filter(|_| copies.is_none()).map(Into::into),
         trouble: trouble.iter().map(|trouble| trouble.fact.clone()).collect(),
         script: copies.as_ref().map(crate::render::copy::script).transpose()?,
     };

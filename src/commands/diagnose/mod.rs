@@ -77,7 +77,7 @@ pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow
     let mut report = DiagnosisReport::of(&diagnosis, &evidence, None);
     let clusters: Vec<String> = subject.cluster.iter().filter(|name| *name != doubt::NOBODY).cloned().collect();
     report.about(&clusters, subject.storage.as_ref());
-    report.next = next::command(&diagnosis, &subject, &Again::of(args, cluster, &subject));
+    report.next = next::command(&diagnosis, &subject, &Again::of(args, cluster, &subject)).map(Into::into);
     report.clock = live_clock(&evidence, &diagnosis);
     if report.clock.is_empty() && given.save.is_none() {
         report.clock = git_clock(args, &git, (cluster, &subject), now);
@@ -278,5 +278,5 @@ fn live_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockReport> {
 /// Returns the failure of a run that found no cause, which is not the same as that nothing is wrong.
 fn unnamed(diagnosis: &Diagnosis, report: &DiagnosisReport) -> Option<Failure> {
     let is_unnamed = diagnosis.leading.cause == Cause::CannotTell;
-    is_unnamed.then(|| outside(Cause::CannotTell.claim()).hint(report.next.clone().unwrap_or_default()))
+    is_unnamed.then(|| Failure { hint: report.next.clone(), ..outside(Cause::CannotTell.claim()) })
 }

@@ -254,7 +254,7 @@ impl Run<'_> {
             warnings: Vec::new(),
             next: None,
         };
-        report.next = if report.works == Some(true) { self.next() } else { None };
+        report.next = if report.works == Some(true) { self.next().map(Into::into) } else { None };
         report
     }
 

@@ -198,7 +198,7 @@ mod tests {
     fn what_a_hint_has_typed_is_quoted_and_no_option() {
         let hint = |name: &str| {
             let value = serde_json::json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}});
-            unasked(&Object::new(value).id).hint
+            unasked(&Object::new(value).id).hint_text()
         };
         let quoted = "kubectl get configmap 'x; reboot' -o yaml --show-managed-fields";
         assert_eq!(hint("x; reboot").as_deref(), Some(quoted));

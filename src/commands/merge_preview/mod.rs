@@ -21,7 +21,6 @@ use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::{Base, Repository, Trunk};
 use crate::model::config::Config;
-use crate::model::shell::typed_again;
 use crate::preview::Merged;
 use crate::report::{BaseLine, PreviewReport, Summary};
 use crate::workflow::recovery::{config_or_warning, load_fleet};
@@ -90,7 +89,7 @@ pub(super) fn look(
     findings.extend(previews.findings);
 
     for hint in findings.iter_mut().filter_map(|finding| finding.hint.as_mut()) {
-        *hint = typed_again(hint, &change.repo, change.base.as_deref());
+        *hint = hint.clone().in_repository(&change.repo, change.base.as_deref());
     }
     let revision_line = |revision: &Base| BaseLine { name: revision.name.clone(), commit: revision.commit.id.clone() };
     let report = PreviewReport {

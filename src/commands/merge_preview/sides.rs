@@ -211,7 +211,7 @@ impl Sides {
     /// Says that a root cannot be built, and so not previewed.
     fn withhold(&mut self, path: &RepoPath, error: &anyhow::Error) {
         let causes = crate::commands::causes(error).join(": ");
-        let hint = crate::failure::hint_of(error).map(str::to_owned);
+        let hint = crate::failure::hint_of(error).cloned();
         let mut finding = Finding::warn("root-unbuilt", format!("`{path}` is not previewed: {causes}"));
         finding.hint.clone_from(&hint);
         self.findings.push(finding);

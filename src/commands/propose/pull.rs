@@ -4,11 +4,11 @@
 use super::publish::Published;
 use crate::cli::{ChangeArgs, DryRunArg, LiveArgs, ProposeArgs, SecretsArg};
 use crate::commands::reach::{bare, connect, project, pull_line};
-use crate::commands::recovery::{after, plan_line};
+use crate::commands::recovery::follow_up;
 use crate::commands::{causes, merge_preview};
 use crate::forge::{Did, Draft, Forge, Kept, Marker, Past, State};
 use crate::git::{Remote, Repository};
-use crate::report::{PlanReport, PreviewReport, ProposalLine, Ways, pull_body, pull_title};
+use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
 
 /// What is asked for.
 pub(super) struct Request<'a> {
@@ -76,7 +76,7 @@ impl Request<'_> {
         // The text is the same wherever it is made: a path of this machine means nothing to who reads it.
         let mut args = self.args.recovery.clone();
         args.repository.repo = ".".into();
-        let ways = Ways { resume: after(&self.published.recovery, &args), whole: plan_line(&args) };
+        let follow_up = follow_up(&self.published.recovery, &args);
         let preview = self.preview(notes);
         // True of a rerun alone: a text that said so would change although nothing did.
         let mut report = self.report.clone();
@@ -84,7 +84,7 @@ impl Request<'_> {
         let own = ["leeward".to_owned(), format!("leeward/{stage}")];
         Draft {
             title: pull_title(&report),
-            body: pull_body(&report, preview.as_ref(), &ways, forge.body_room()),
+            body: pull_body(&report, preview.as_ref(), &follow_up, forge.body_room()),
             head: self.branch.to_owned(),
             base: base.to_owned(),
             labels: own.into_iter().chain(pull.label.iter().cloned()).collect(),

@@ -9,7 +9,6 @@ use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
-use crate::model::shell::typed_again;
 use crate::plan::check_added_schedules;
 use crate::report::Standing;
 
@@ -29,7 +28,7 @@ pub(super) fn check_additions(
         history.retain(|other| other.cluster.names(&cluster.id));
 
         for mut finding in check_added_schedules(incident, &cluster.backup, &history) {
-            finding.hint = finding.hint.map(|hint| typed_again(&hint, &args.which.repo, args.which.base.as_deref()));
+            finding.hint = finding.hint.map(|hint| hint.in_repository(&args.which.repo, args.which.base.as_deref()));
             findings.push(finding);
         }
         findings.extend(check_namesakes(incident, cluster, sites));

@@ -24,6 +24,7 @@ use crate::cli::{ClockArgs, Format, StatusArgs};
 use crate::diagnose::clock::{self, BucketRules, ClockFacts, Replaced};
 use crate::failure::Failure;
 use crate::git::{Base, Repository};
+use crate::lifecycle::has_resume_stage;
 use crate::model::backup::{Backup, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::cluster::ClusterId;
@@ -133,7 +134,7 @@ impl Status<'_> {
         let several = incident.filter(|_| self.several.contains(&row.id)).map(|incident| self.sites.shown(incident));
         let text = |pick: fn(&Incident) -> &str| incident.map(|incident| pick(incident).to_owned()).unwrap_or_default();
         let is_on = incident.and_then(|one| self.sites.cluster(one)).is_none_or(|cluster| cluster.backup.pitr.enabled);
-        let is_late = incident.is_some_and(|incident| incident.awaits_binlogs(is_on));
+        let state = incident.map(|incident| crate::lifecycle::IncidentState::new(incident, is_on));
         Ok(IncidentLine {
             incident: row.id.clone(),
             cluster: incident.map(|incident| self.sites.shown(incident)),
@@ -141,7 +142,7 @@ impl Status<'_> {
             standing: row.standing,
             fact: redact::text(&row.fact),
             stage: incident.map(|incident| incident.stage),
-            stages: if incident.is_some_and(Incident::has_resume) { 2 } else { 1 },
+            stages: if incident.is_some_and(has_resume_stage) { 2 } else { 1 },
             cause: redact::text(&cause(incident)),
             opened_at: incident.map(|incident| incident.opened_at.clone()),
             age_seconds: opened_at.map(|at| self.now.duration_since(at).as_secs().max(0)),
@@ -152,7 +153,7 @@ impl Status<'_> {
             pull_request: self.pulls.of(&row.branch()),
             superseded_by: row.superseded_by.clone(),
             clock: incident.and_then(|incident| self.clock(row, incident)),
-            next: next::command(row, &args, (several.as_deref(), confirmed, is_late)),
+            next: next::suggest_command(row, state, &args, several.as_deref(), confirmed).map(Into::into),
             live,
         })
     }

@@ -1,96 +1,88 @@
-//! The next command for an incident. It contains what Git and the cluster know, so that nobody has to look it up.
+//! Turns the next step of an incident into a command, filled in with what Git and the cluster show.
 
 use super::row::Row;
 use crate::cli::StatusArgs;
-use crate::commands::next::{Command, rendered};
-use crate::model::incident::{Incident, Stage};
-use crate::model::shell::{git_in, quoted};
+use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
+use crate::model::incident::Stage;
+use crate::plan::repair_command;
 use crate::report::Standing;
+use crate::suggestion::Subcommand::{Backups, Build, Diagnose, Preview, Propose, Status, Verify};
+use crate::suggestion::SuggestedCommand;
 
-/// Returns the command, if there is something to do. `cluster` is set if the incident has several, `confirmed` if a Backup
-/// proves the new storage, `is_late` if binlogs wait for one at home.
-pub(super) fn command(
+/// Returns the next command, if there is something to do.
+///
+/// `cluster` is set if the incident has several clusters, and `confirmed_backup` if a Backup succeeded since the merge.
+pub(super) fn suggest_command(
     row: &Row,
+    state: Option<IncidentState>,
     args: &StatusArgs,
-    (cluster, confirmed, is_late): (Option<&str>, Option<&str>, bool),
-) -> Option<String> {
-    let Some(incident) = &row.incident else { return Some(history(row, args)) };
-    match row.standing {
-        // What was left alone may be all that there is of somebody's work: it is shown, never removed.
-        Standing::Proposed | Standing::Abandoned => {
-            row.proposed.as_ref().map(|proposed| preview(&proposed.revision, args))
+    cluster: Option<&str>,
+    confirmed_backup: Option<&str>,
+) -> Option<SuggestedCommand> {
+    let (Some(incident), Some(state), Some(rollout)) = (&row.incident, state, rollout(row, confirmed_backup)) else {
+        let file = format!("{}/incident.yaml", row.folder);
+        return Some(in_repository(SuggestedCommand::git("log").switch("-p").switch("--").operand(file), args));
+    };
+    let for_incident = |subcommand| {
+        SuggestedCommand::leeward(subcommand).flag("--incident", &incident.id).optional_flag("--cluster", cluster)
+    };
+    let propose = |stage: Stage| for_incident(Propose).flag("--stage", stage.word());
+
+    let command = match lifecycle::next_step(state, rollout) {
+        NextStep::Review => SuggestedCommand::leeward(Preview).flag("--head", &row.proposed.as_ref()?.revision),
+        NextStep::TakeTestBackup => for_incident(Verify).switch("--test-backup"),
+        NextStep::Verify => for_incident(Verify),
+        NextStep::Propose(Stage::Resume) => {
+            propose(Stage::Resume).optional_flag("--confirmed-backup", confirmed_backup)
         }
-        Standing::InBase => Some(match &row.proposed {
-            Some(proposed) => preview(&proposed.revision, args),
-            None => onward(incident, args, (cluster, confirmed, is_late)),
-        }),
-        Standing::Edited | Standing::WithoutEffect => {
-            let again = row.proposed.as_ref().filter(|one| one.stage == incident.stage && one.left.is_none());
-            Some(again.map_or_else(
-                || rendered(incident, &args.which.repo, args.which.base.as_ref()),
-                |one| preview(&one.revision, args),
-            ))
-        }
-        Standing::Superseded => {
-            row.superseded_by.as_ref().map(|later| live(Command::new("status").flag("--incident", Some(later)), args))
-        }
-        Standing::EffectUnknown => {
+        NextStep::Propose(stage) => propose(stage),
+        // `propose` checks the original storage and refuses until a backup has succeeded there.
+        NextStep::AwaitOriginalStorage => propose(Stage::Failback),
+        NextStep::Repair => return Some(in_repository(repair_command(incident), args)),
+        NextStep::FixBuild => {
             let root = if incident.cluster.root.is_empty() { "." } else { &incident.cluster.root };
-            Some(located(Command::new("build").operand(root), args).line())
+            return Some(in_repository(SuggestedCommand::leeward(Build).operand(root), args));
         }
-        // Whether the storage works again decides what follows.
-        Standing::TakenOut => row.reverted.as_ref().map(|incident| {
+        NextStep::FollowLaterIncident => {
+            SuggestedCommand::leeward(Status).flag("--incident", row.superseded_by.as_ref()?)
+        }
+        NextStep::Diagnose => {
             let name = &incident.cluster;
             let recorded = if name.namespace.is_empty() { name.shown() } else { name.id().short() };
-            let cluster = cluster.map_or(recorded, str::to_owned);
-            live(Command::new("diagnose").flag("--cluster", Some(&cluster)), args)
-        }),
-        Standing::ClusterGone => None,
-        Standing::Unreadable => Some(history(row, args)),
-    }
-}
-
-/// Returns what follows a stage that stands: proof, then the stage after it.
-fn onward(
-    incident: &Incident,
-    args: &StatusArgs,
-    (cluster, confirmed, is_late): (Option<&str>, Option<&str>, bool),
-) -> String {
-    let has_more = incident.stage == Stage::Protect && incident.has_resume();
-    let confirmed = confirmed.filter(|_| has_more || incident.is_settled());
-    let mut command = Command::new(if confirmed.is_some() { "propose" } else { "verify" });
-    command.flag("--incident", Some(&incident.id)).flag("--cluster", cluster);
-    let command = match confirmed {
-        // `propose` reads the cluster itself and checks the Backup again.
-        Some(_) if is_late => command.flag("--stage", Some("failback")),
-        Some(_) if !has_more => command.flag("--stage", Some("cleanup")),
-        Some(backup) => command.flag("--stage", Some("resume")).flag("--confirmed-backup", Some(backup)),
-        None => command.switch("--test-backup", has_more),
+            SuggestedCommand::leeward(Diagnose).flag("--cluster", cluster.unwrap_or(&recorded))
+        }
+        NextStep::Done => return None,
     };
-    live(command, args)
+
+    Some(in_repository(command, args).append(&args.cluster.to_flags()))
 }
 
-/// Returns the command that shows what merging a branch does.
-fn preview(branch: &str, args: &StatusArgs) -> String {
-    live(Command::new("preview").flag("--head", Some(branch)), args)
+/// Returns `None` if the incident file is unreadable.
+fn rollout(row: &Row, confirmed_backup: Option<&str>) -> Option<Rollout> {
+    let stage = row.incident.as_ref()?.stage;
+    let is_repair_proposed = row.proposed.as_ref().is_some_and(|branch| branch.stage == stage && branch.left.is_none());
+
+    Some(match row.standing {
+        Standing::Proposed | Standing::Abandoned => Rollout::Proposed,
+        Standing::InBase if row.proposed.is_some() => Rollout::Proposed,
+        Standing::InBase if confirmed_backup.is_some() => Rollout::Merged(BackupEvidence::OnCurrentStorage),
+        Standing::InBase => Rollout::Merged(BackupEvidence::Unknown),
+        Standing::Edited | Standing::WithoutEffect if is_repair_proposed => Rollout::Proposed,
+        Standing::Edited | Standing::WithoutEffect => Rollout::Drifted,
+        Standing::EffectUnknown => Rollout::Unbuildable,
+        Standing::Superseded => Rollout::Superseded,
+        Standing::TakenOut if row.reverted.is_some() => Rollout::Reverted,
+        Standing::TakenOut | Standing::ClusterGone => Rollout::Removed,
+        Standing::Unreadable => return None,
+    })
 }
 
-/// Returns the command that says what the storages of a cluster still hold.
+/// Returns the command that lists the backups of a cluster.
 pub(super) fn backups(cluster: &str, args: &StatusArgs) -> String {
-    live(Command::new("backups").flag("--cluster", Some(cluster)), args)
+    let command = SuggestedCommand::leeward(Backups).flag("--cluster", cluster);
+    in_repository(command, args).append(&args.cluster.to_flags()).to_string()
 }
 
-/// Returns the command that shows who wrote a file.
-fn history(row: &Row, args: &StatusArgs) -> String {
-    format!("{} log -p -- {}", git_in(&args.which.repo), quoted(&format!("{}/incident.yaml", row.folder)))
-}
-
-/// Adds the repository of this run.
-fn located<'a>(command: &'a mut Command, args: &StatusArgs) -> &'a mut Command {
-    command.place(&args.which.repo, args.which.base.as_ref())
-}
-
-/// Returns a command that looks at the cluster that this run looked at.
-fn live(command: &mut Command, args: &StatusArgs) -> String {
-    located(command, args).cluster(&args.cluster).line()
+fn in_repository(command: SuggestedCommand, args: &StatusArgs) -> SuggestedCommand {
+    command.in_repository(&args.which.repo, args.which.base.as_deref())
 }

@@ -15,6 +15,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
 use crate::redact;
 use crate::report::{self, Overview, Unread};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::storages_in_use;
 
 /// Answers as `status` does, or says what to type if no incident is open.
@@ -64,7 +65,7 @@ pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Time
         unmanaged,
         ending,
         unread,
-        next: of_cluster.into_iter().chain(["leeward diagnose FILE".to_owned()]).collect(),
+        next: of_cluster.into_iter().chain(["leeward diagnose FILE".to_owned()]).map(Into::into).collect(),
     })))
 }
 
@@ -100,6 +101,9 @@ fn clusters_of(args: &StatusArgs) -> anyhow::Result<BaseClusters> {
 
 /// Returns why something could not be read. Flags that help are those of `status`.
 fn why(error: &anyhow::Error) -> Unread {
-    let typed = |hint: &str| if hint.starts_with("--") { format!("leeward status {hint}") } else { hint.to_owned() };
+    let typed = |hint: &Hint| match hint {
+        Hint::Flags(flags) => SuggestedCommand::leeward(Subcommand::Status).append(flags).into(),
+        other => other.clone(),
+    };
     Unread { fact: causes(error).join(": "), hint: hint_of(error).map(typed) }
 }

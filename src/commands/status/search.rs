@@ -9,6 +9,7 @@ use super::landed::History;
 use super::row::{Key, Proposed, Row, key};
 use crate::discovery;
 use crate::git::{Base, Repository};
+use crate::lifecycle::has_resume_stage;
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
@@ -78,7 +79,7 @@ impl<'a> Search<'a> {
         let left =
             proposed.as_ref().and_then(|one| Some(format!("; {} is proposed and {}", one.branch, one.left.as_ref()?)));
         let fact = fact + &left.unwrap_or_default();
-        let may_be_back = incident.stage == Stage::Protect && incident.has_resume();
+        let may_be_back = incident.stage == Stage::Protect && has_resume_stage(&incident);
         let back = if may_be_back { self.history().went_back(&folder, &incident)? } else { None };
         let by = back.as_ref();
         let by = by.map(|(was, by)| format!("; {} `{}` took stage {} out", by.short(), by.summary, was.word()));

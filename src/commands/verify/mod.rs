@@ -35,9 +35,10 @@ use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::kubernetes::Cluster;
 use crate::model::name::nearest;
-use crate::model::shell::{quoted, typed_again};
+use crate::model::shell::quoted;
 use crate::report::{ClusterLine, Report as _, VerdictReport};
 use crate::s3::Keys;
+use crate::suggestion::Hint;
 use crate::verify::Outcome;
 use crate::workflow::recovery::{config_in, load_fleet};
 use crate::workflow::sites::access_for_single;
@@ -202,22 +203,27 @@ impl<'a> Run<'a> {
             change: Some(self.proposal.bounds.change.clone()),
             at: self.clock.now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
             opened_at: incident.opened_at.clone(),
-            next: next::command(self, look),
+            next: next::command(self, look).map(Into::into),
         };
         let mut report = report.with(&look.verdict);
         for check in &mut report.checks {
-            check.hint = check.hint.take().and_then(|hint| self.typed(&hint));
+            check.hint = check.hint.take().and_then(|hint| self.typed(hint));
         }
         report
     }
 
     /// Returns a hint as it is typed after this run: `--timeout` is for the whole wait here, and what was asked for already
     /// is no help.
-    fn typed(&self, hint: &str) -> Option<String> {
-        let is_useless = hint.starts_with("--timeout ") || hint == "--reconcile" && self.args.wait.reconcile;
-        let is_other = hint == "--test-backup" && self.args.backup.backup.is_some();
-        let hint = if is_other { "leave out --backup" } else { hint };
-        (!is_useless).then(|| typed_again(hint, &self.args.proposal.repo, self.args.proposal.base.as_deref()))
+    fn typed(&self, hint: Hint) -> Option<Hint> {
+        if let Hint::Flags(flags) = &hint {
+            if flags.has_flag("--timeout") || flags.has_flag("--reconcile") && self.args.wait.reconcile {
+                return None;
+            }
+            if flags.has_flag("--test-backup") && self.args.backup.backup.is_some() {
+                return Some("leave out --backup".into());
+            }
+        }
+        Some(hint.in_repository(&self.args.proposal.repo, self.args.proposal.base.as_deref()))
     }
 }
 

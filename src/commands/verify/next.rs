@@ -5,6 +5,7 @@ use super::memory::Look;
 use crate::cli::ProposalArgs;
 use crate::commands::next::Command;
 use crate::commands::reach::is_on_forge;
+use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::Stage;
 use crate::verify::{CheckName, Outcome};
 
@@ -50,24 +51,23 @@ fn resume(run: &Run<'_>, look: &Look) -> Option<String> {
     let incident = &run.proposal.standing.incident;
     let args = run.args;
     let live = &run.args.live;
-    let has_next = run.proposal.stage == Stage::Protect && incident.has_resume() && incident.stage == Stage::Protect;
     let back = args.backup.storage.as_ref().and_then(|storage| run.proposal.left.get(storage));
-    // Binlogs wait beside volumes until a schedule has written a backup at home.
-    let is_late = incident.awaits_binlogs(run.site.cluster.backup.pitr.enabled);
-    let is_proven = back.is_some() || is_late;
-    let stage = match (is_proven, has_next) {
-        (false, true) => Stage::Resume,
-        (false, false) if incident.is_settled() => Stage::Cleanup,
-        // Where that is not proven, `propose` asks whether the old storage works again.
-        _ => Stage::Failback,
+    let evidence = if back.is_some() { BackupEvidence::OnOriginalStorage } else { BackupEvidence::OnCurrentStorage };
+    let state = IncidentState::new(incident, run.site.cluster.backup.pitr.enabled);
+    let step = lifecycle::next_step(state, Rollout::Merged(evidence));
+    let (stage, incident_id) = match step {
+        NextStep::Propose(stage) => (stage, back.unwrap_or(&incident.id)),
+        // `propose` checks the original storage and refuses until a backup has succeeded there.
+        NextStep::AwaitOriginalStorage => (Stage::Failback, &run.proposal.first),
+        _ => return None,
     };
+    let is_backup_the_proof = matches!(step, NextStep::Propose(Stage::Resume | Stage::Failback));
     let backup = look.backup.as_ref()?;
     let mut command = on("propose", &args.proposal);
-    let home = if is_proven || stage != Stage::Failback { &incident.id } else { &run.proposal.first };
-    command.flag("--incident", Some(back.unwrap_or(home))).flag("--stage", Some(stage.word()));
+    command.flag("--incident", Some(incident_id)).flag("--stage", Some(stage.word()));
     command.flag("--cluster", cluster_flag(run).as_ref()).flag("--operator-version", live.operator_version.as_ref());
     match &args.wait.verdict_out {
-        _ if !is_proven && stage >= Stage::Failback => command.cluster(&live.cluster),
+        _ if !is_backup_the_proof => command.cluster(&live.cluster),
         Some(file) => command.path("--verdict", Some(file)),
         // With the way to the cluster it is looked at again; without it the name would be a person's word.
         None => command.flag("--confirmed-backup", Some(&backup.name)).cluster(&live.cluster),

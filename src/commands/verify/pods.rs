@@ -24,8 +24,9 @@ pub(super) fn listed(cluster: &Cluster, namespace: &str, selector: &str) -> Resu
 /// Returns what is wrong with a pod; `None` where nothing is seen to be.
 pub(super) fn ill(cluster: &Cluster, pod: &PodState, container: &str) -> Option<FailingPod> {
     let name = pod.meta.name.clone();
-    let unsure =
-        |fact: String, hint: Option<String>| Some(FailingPod { pod: name.clone(), fact, is_sure: false, hint });
+    let unsure = |fact: String, hint: Option<String>| {
+        Some(FailingPod { pod: name.clone(), fact, is_sure: false, hint: hint.map(Into::into) })
+    };
     if !pod.unscheduled.is_empty() {
         return unsure(format!("it is not scheduled: {}", one_line(&pod.unscheduled)), described(pod));
     }
@@ -76,7 +77,7 @@ fn by_log(cluster: &Cluster, pod: &PodState, container: &str, run: Run) -> Faili
                 pod: name,
                 fact: format!("it failed, and its log was not read: {}", trouble.fact),
                 is_sure: false,
-                hint: trouble.hint.or(hint),
+                hint: trouble.hint.or(hint.map(Into::into)),
             };
         }
     };
@@ -88,7 +89,12 @@ fn by_log(cluster: &Cluster, pod: &PodState, container: &str, run: Run) -> Faili
         Cause::CannotTell | Cause::Healthy => "it failed, and its log names no cause".to_owned(),
         cause => format!("{}: {} ({})", cause.name(), cause.claim(), leading.confidence.word()),
     };
-    FailingPod { pod: name, fact, is_sure: leading.confidence == Confidence::Certain && is_lasting(cause), hint }
+    FailingPod {
+        pod: name,
+        fact,
+        is_sure: leading.confidence == Confidence::Certain && is_lasting(cause),
+        hint: hint.map(Into::into),
+    }
 }
 
 /// Returns whether trying again cannot mend a cause: what a key, a policy, a name or a quota refuses stays refused; what

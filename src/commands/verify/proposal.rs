@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use super::choose::{chosen, in_context, one_cluster, stage, unknown, unproposed};
 use crate::cli::ProposalArgs;
-use crate::commands::next::rendered;
 use crate::discovery::{self, kustomization};
 use crate::failure::{refused, usage};
 use crate::git::{Base, Commit, Landing, Repository, Tree};
@@ -14,6 +13,7 @@ use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
+use crate::plan::repair_command;
 use crate::verify::{Carries, Merged, MergedState};
 use crate::workflow::recovery::{Bounds, bounds, branches_of, config_in, placed};
 
@@ -181,9 +181,10 @@ fn became(
     let short = |commit: &Commit| commit.short().to_owned();
     Ok(Some(match repository.landing(&base.commit, path.as_str(), &file.incident.id, &holds)? {
         Landing::Stands { commit, merge } => match included(&repository.tree(&base.commit)?, file)? {
-            Some(kustomization) => {
-                MergedState::Inactive { kustomization, again: rendered(&file.incident, &args.repo, args.base.as_ref()) }
-            }
+            Some(kustomization) => MergedState::Inactive {
+                kustomization,
+                again: repair_command(&file.incident).in_repository(&args.repo, args.base.as_deref()).to_string(),
+            },
             None => MergedState::Stands { commit: commit.as_ref().map(short), merge: merge.as_ref().map(short) },
         },
         Landing::TakenOut(by) => match tip {

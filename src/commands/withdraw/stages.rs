@@ -8,6 +8,7 @@ use clap::ValueEnum as _;
 use crate::discovery;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Commit, Repository};
+use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::incident::{Incident, Stage};
 use crate::model::name::{IncidentId, nearest};
 use crate::workflow::recovery::Branches;
@@ -18,6 +19,8 @@ pub(super) struct Stages {
     open: Vec<Stage>,
     /// The last one that is merged.
     merged: Option<Stage>,
+    /// How the last merged stage is undone.
+    undo: Option<Undo>,
     /// The storage that failed; `None` if it still works.
     pub(super) failed: Option<String>,
 }
@@ -35,7 +38,14 @@ impl Stages {
         let mut known =
             standing.iter().chain(branches.open.iter().map(|(_, one)| one)).filter(|one| one.id == id.as_str());
         let failed = known.find(|one| one.action.is_outage()).and_then(|one| one.old_homes().into_iter().next());
-        Ok(Self { open, merged: standing.iter().map(|one| one.stage).max(), failed })
+        let last = standing.iter().max_by_key(|incident| incident.stage.position());
+        let undo = last.map(|incident| {
+            lifecycle::undo(
+                IncidentState::new(incident, incident.pitr.was_enabled),
+                Rollout::Merged(BackupEvidence::Unknown),
+            )
+        });
+        Ok(Self { open, merged: last.map(|incident| incident.stage), undo, failed })
     }
 
     /// Returns the stage to take back: the one that was asked for, else the one that is proposed, else the one that could be.
@@ -65,7 +75,7 @@ impl Stages {
     fn is_merged(&self, stage: Stage, (id, base): (&IncidentId, &Base)) -> Failure {
         let fact = format!("of `{id}` is merged into {}", base.name);
         let stage = stage.word();
-        if self.merged < Some(Stage::Failback) {
+        if let Some(Undo::Failback(_)) = self.undo {
             return refused(format!("stage {stage} {fact}: only another proposal takes it back"))
                 .hint(format!("leeward propose --incident {id} --stage failback"));
         }

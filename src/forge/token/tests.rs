@@ -8,7 +8,7 @@ fn chosen(url: &str, asked: Option<Kind>, variables: &[(&str, &str)]) -> String 
     let project = Project::detect(url, asked, &environment).unwrap();
     match Token::choose(&project, &environment) {
         Ok(token) => token.variable,
-        Err(failure) => format!("! {} > {}", failure.fact, failure.hint.unwrap_or_default()),
+        Err(failure) => format!("! {} > {}", failure.fact, failure.hint_text().unwrap_or_default()),
     }
 }
 

@@ -305,7 +305,7 @@ impl ReadRoot {
             // The clusters are still read, so that the report can name those that stay on the failed storage.
             Err(error) if is_refusal(&error) => {
                 let fact = redact::text(&format!("{error:#}"));
-                let refusal = Failure { hint: hint_of(&error).map(str::to_owned), ..refused(fact) };
+                let refusal = Failure { hint: hint_of(&error).cloned(), ..refused(fact) };
                 let built = build_manifests(files, &root, &root.cluster_manifests, builder).map_err(|_| error)?;
                 Ok(Self { conversion_refusal: Some(refusal), ..Self::from_build(root, built)? })
             }

@@ -10,6 +10,7 @@ use super::base::BaseState;
 use super::bounds::bounds;
 use super::incident::Found;
 use super::live::{LiveBackups, Lookup};
+use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
 use crate::plan::{Proof, Subject};
@@ -74,7 +75,7 @@ fn claim<'a>(
 
 /// Returns what a person's word proves: a Backup is of one cluster, so one name says nothing of several.
 fn by_word(claims: &[Claim<'_>], named: Option<&str>) -> Proof {
-    let resumed = claims.iter().filter(|claim| claim.standing.incident.has_resume()).count();
+    let resumed = claims.iter().filter(|claim| has_resume_stage(&claim.standing.incident)).count();
     match named {
         Some(name) if resumed > 1 => refuted(format!(
             "Backup `{name}` belongs to one cluster, but {resumed} clusters resume: name one with `--cluster`, or give a verdict for each"

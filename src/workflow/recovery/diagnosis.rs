@@ -122,7 +122,7 @@ pub(super) fn foreign(diagnosis: &Diagnosis, state: &BaseState, chosen: &[Choice
     let foreign = |theirs: &str, own: &str| {
         let fact =
             format!("the diagnosis is about {}, not about {own}: it does not support this plan", redact::text(theirs));
-        Finding::warn("diagnosis-foreign", fact).hint(&hint)
+        Finding::warn("diagnosis-foreign", fact).hint(hint.clone())
     };
     let is_own = |choice: &&Choice| {
         subject.clusters.is_empty() || subject.clusters.iter().any(|text| is_named(&choice.cluster, text))

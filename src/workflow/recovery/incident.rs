@@ -12,6 +12,7 @@ use super::ineffective_overlay::find_proposed_repairs;
 use super::request::RecoveryRequest;
 use crate::cli::IncidentArgs;
 use crate::failure::{Failure, refused, usage};
+use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Cause, ClusterName, FoundIncident, Incident, Stage};
@@ -98,7 +99,7 @@ impl BaseState<'_> {
             return self.incidents_in_base().collect();
         }
         let of = |wanted: Stage| self.incidents_in_base().filter(move |incident| incident.stage == wanted);
-        let waiting: Vec<&Incident> = of(Stage::Protect).filter(|incident| incident.has_resume()).collect();
+        let waiting: Vec<&Incident> = of(Stage::Protect).filter(|incident| has_resume_stage(incident)).collect();
         if waiting.is_empty() { of(Stage::Resume).collect() } else { waiting }
     }
 }

@@ -149,7 +149,7 @@ fn build_with_overlay(state: &BaseState, overlay: &FoundIncident, id: &ClusterId
 /// Returns the command that renders the merged stage again.
 fn suggest_repair(incident: &Incident) -> String {
     if incident.stage == Stage::Protect {
-        return again(incident);
+        return again(incident).to_string();
     }
 
     let proof = incident.confirmed_backup.as_ref().map(|name| format!(" --confirmed-backup {}", quoted(name)));

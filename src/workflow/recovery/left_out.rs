@@ -22,7 +22,7 @@ impl Broken {
     /// Returns the reason as one failure.
     pub(super) fn failure(&self) -> Failure {
         let fact = redact::text(&format!("{:#}", self.error));
-        Failure { kind: kind_of(&self.error), fact, hint: hint_of(&self.error).map(str::to_owned) }
+        Failure { kind: kind_of(&self.error), fact, hint: hint_of(&self.error).cloned() }
     }
 }
 

@@ -132,7 +132,7 @@ fn unknown<'a>(state: &BaseState, id: &ClusterId, reason: &Unobserved) -> anyhow
         let mut failure = reason.failure.clone();
         // A verdict proves one backup, but does not list the others.
         if state.request.incident.stage != Stage::Cleanup {
-            failure.hint.get_or_insert_with(|| "--verdict FILE".to_owned());
+            failure.hint.get_or_insert_with(|| "--verdict FILE".into());
         }
         return Err(failure).with_context(|| format!("failed to look for a backup of `{}`", state.shown(id)));
     }

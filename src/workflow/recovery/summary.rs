@@ -4,11 +4,10 @@ use super::activation::Activated;
 use super::incident::one_line;
 use super::{Proven, Recovery, RecoveryRequest};
 use crate::failure::{Failure, refused};
+use crate::lifecycle::IncidentState;
 use crate::model::backup::Schedule;
 use crate::model::finding::{Finding, Level};
-use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
-use crate::model::shell::typed_again;
 use crate::plan::ClusterPlan;
 use crate::redact::{self, Redactor, secret_values};
 use crate::render::overlay::ActivationMethod;
@@ -50,7 +49,7 @@ pub fn summary(recovery: &Recovery, request: &RecoveryRequest) -> PlanReport {
     };
     let own = report.clusters.iter_mut().flat_map(|cluster| &mut cluster.findings);
     for hint in own.chain(&mut report.findings).filter_map(|finding| finding.hint.as_mut()) {
-        *hint = typed_again(hint, &request.repository.repo, request.repository.base.as_deref());
+        *hint = hint.clone().in_repository(&request.repository.repo, request.repository.base.as_deref());
     }
     report
 }
@@ -68,9 +67,9 @@ fn cluster(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> ClusterRepo
     let proven = recovery.proven.as_ref();
     let activated = proven.map(|proven| &proven.clusters[index]);
     let diff = activated.map(|one| report::unified(&redactor.yaml(&one.before), &redactor.yaml(&one.after), &shown));
-    let number = if recovery.plan.stage == Stage::Resume { 2 } else { 1 };
+    let unplanned = IncidentState { action: recovery.plan.action, stage: recovery.plan.stage, is_pitr_paused: false };
     ClusterReport {
-        stage_number: (number, plan.stages.max(number)),
+        stage_number: plan.state.unwrap_or(unplanned).step_and_total(),
         from: plan.incident.as_ref().map(|incident| incident.from.storages.clone()).unwrap_or_default(),
         changes: plan.effect.iter().map(|change| change.with_texts(&|text| redactor.text(text))).collect(),
         unchanged_schedules: {

@@ -61,7 +61,7 @@ pub(crate) fn told(error: &anyhow::Error, port: u16) -> (String, String, Option<
     let failure = error.chain().find_map(|cause| cause.downcast_ref::<Failure>()).expect("a failure is the cause");
     let plain = |text: &str| text.replace(&format!("127.0.0.1:{port}"), "HOST:PORT");
     assert!(!format!("{error:?} {error:#} {failure:?}").contains(CANARY), "{error:?}");
-    (plain(&error.to_string()), plain(&failure.fact), failure.hint.as_deref().map(plain))
+    (plain(&error.to_string()), plain(&failure.fact), failure.hint_text().as_deref().map(plain))
 }
 
 /// Waits until something is so.

@@ -229,7 +229,7 @@ fn a_plain_folder_lists_what_flux_applies_there() {
     let root = &survey.roots[0];
     assert_eq!(root.manifests, [path("apps/pxc/cr.yaml"), path("apps/pxc/secret.yml"), path("apps/web")]);
     assert_eq!(root.owner.as_ref().unwrap().suspended.as_deref(), Some("spec.suspend: true"));
-    assert_eq!(root.refusal().unwrap().hint.as_deref(), Some("--create-kustomization"));
+    assert_eq!(root.refusal().unwrap().hint_text().as_deref(), Some("--create-kustomization"));
 }
 
 #[test]
@@ -371,12 +371,16 @@ fn argo_applies_a_directory_as_it_is_also_beside_a_kustomization() {
     let fixed = of("{path: a, directory: {recurse: true}}");
     assert_eq!((fixed.kustomization.clone(), fixed.fixed_by.as_deref()), (None, Some("spec.source.directory")));
     let hint = |root: &Root| root.refusal().unwrap().hint.unwrap();
-    assert!(hint(&fixed).ends_with(r#"in `a` that says only `resources: ["cr.yaml"]`"#), "{}", hint(&fixed));
+    assert!(
+        hint(&fixed).to_string().ends_with(r#"in `a` that says only `resources: ["cr.yaml"]`"#),
+        "{}",
+        hint(&fixed)
+    );
     let app = argo("pxc", "{path: a, directory: {recurse: true}}");
     let code =
         Tree::of(&[("app.yaml", &app), ("a/cr.yaml", CR), ("a/b/dashboards.jsonnet", "{}")]).survey().roots.remove(0);
     for unsure in [of("{path: a, directory: {jsonnet: {libs: [lib]}}}"), code] {
-        assert!(hint(&unsure).ends_with("lists all that is applied from there today"), "{}", hint(&unsure));
+        assert!(hint(&unsure).to_string().ends_with("lists all that is applied from there today"), "{}", hint(&unsure));
     }
     let built = of("{path: a, directory: {recurse: false}}");
     assert!(built.refusal().is_none() && built.owner.is_some());

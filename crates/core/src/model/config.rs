@@ -150,7 +150,7 @@ mod tests {
     fn names_line_and_nearest_field_of_an_unknown_one() {
         let failure = Config::parse("version: 1\ntargets:\n  b:\n    type: s3\n    endpont: x\n").unwrap_err();
         assert!(failure.fact.contains("unknown field `endpont`") && failure.fact.contains("line 5"), "{failure}");
-        assert_eq!(failure.hint.as_deref(), Some("endpoint: …"));
+        assert_eq!(failure.hint_text().as_deref(), Some("endpoint: …"));
     }
 
     #[test]

@@ -2,6 +2,8 @@
 
 use serde::Serialize;
 
+use crate::suggestion::Hint;
+
 /// How grave a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -26,10 +28,15 @@ pub struct Finding {
     /// The fact.
     pub fact: String,
     /// A command or a field that mends it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 impl Finding {
+    /// Returns the hint as it is printed.
+    pub fn hint_text(&self) -> Option<String> {
+        self.hint.as_ref().map(Hint::to_string)
+    }
+
     /// Returns a finding.
     pub fn of(id: &'static str, level: Level, fact: impl Into<String>) -> Self {
         Self { id, level, fact: fact.into(), hint: None }
@@ -52,12 +59,12 @@ impl Finding {
 
     /// Returns the fact and the hint.
     pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        std::iter::once(&mut self.fact).chain(&mut self.hint)
+        std::iter::once(&mut self.fact).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
     /// Returns the finding with what mends it.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }

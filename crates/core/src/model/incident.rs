@@ -53,6 +53,21 @@ pub enum Stage {
     Cleanup,
 }
 
+impl Stage {
+    /// All stages in chronological order. An incident can skip some; `crate::lifecycle` decides which.
+    pub const ALL: [Self; 4] = [Self::Protect, Self::Resume, Self::Failback, Self::Cleanup];
+
+    /// Returns the index of the stage in [`Self::ALL`], for sorting.
+    pub fn position(self) -> usize {
+        self as usize
+    }
+
+    /// Returns whether this stage is `other` or a later one.
+    pub fn has_reached(self, other: Self) -> bool {
+        self.position() >= other.position()
+    }
+}
+
 words!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move");
 
 words!(Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
@@ -254,26 +269,10 @@ impl Incident {
         self.action == Action::Rotate && self.stage < Stage::Failback
     }
 
-    /// Returns whether binlogs still wait for a backup at home, by whether the base collects them.
-    pub fn awaits_binlogs(&self, is_on: bool) -> bool {
-        self.stage == Stage::Failback && self.pitr.was_enabled && !is_on
-    }
-
-    /// Returns whether it has a second stage.
-    pub fn has_resume(&self) -> bool {
-        self.action == Action::Move || self.moves_binlogs()
-    }
-
     /// Returns whether its schedules are at their new place: a move first adds the storage alone.
     pub fn has_moved(&self) -> bool {
         let is_moved = if self.action == Action::Move { Stage::Resume } else { Stage::Protect };
         self.action != Action::Rotate && self.stage >= is_moved && self.stage < Stage::Failback
-    }
-
-    /// Returns whether nothing is left but to clean up. After a failover, backups come home first.
-    pub fn is_settled(&self) -> bool {
-        let is_last = self.stage >= Stage::Resume || !self.has_resume();
-        self.stage == Stage::Failback || !self.action.is_outage() && is_last
     }
 
     /// Returns the storages that its schedules left.

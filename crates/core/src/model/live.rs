@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::object::ObjectId;
+use crate::suggestion::Hint;
 
 /// What one read gave.
 #[derive(Debug, Clone, PartialEq)]
@@ -59,10 +60,15 @@ pub struct Trouble {
     /// The fact, without secrets: lower case, the thing in backticks.
     pub fact: String,
     /// A command or a field that mends it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 impl Trouble {
+    /// Returns the hint as it is printed.
+    pub fn hint_text(&self) -> Option<String> {
+        self.hint.as_ref().map(Hint::to_string)
+    }
+
     /// Returns a trouble without a hint.
     pub fn new(reason: Reason, fact: impl Into<String>) -> Self {
         Self { reason, fact: fact.into(), hint: None }
@@ -70,12 +76,12 @@ impl Trouble {
 
     /// Returns the fact and the hint.
     pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        std::iter::once(&mut self.fact).chain(&mut self.hint)
+        std::iter::once(&mut self.fact).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
     /// Returns the trouble with what mends it.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }

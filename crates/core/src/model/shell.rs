@@ -4,16 +4,7 @@
 use std::path::Path;
 
 use super::object::ObjectId;
-
-/// Returns a text as one word of a POSIX shell.
-pub fn quoted(text: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '/' | ':' | '=' | '@' | ',' | '+');
-    if !text.is_empty() && text.chars().all(plain) {
-        text.to_owned()
-    } else {
-        format!("'{}'", text.replace('\'', "'\\''"))
-    }
-}
+pub use crate::suggestion::quoted; // MOVED
 
 /// Returns prose as a comment without shell syntax. An interactive zsh does not treat a pasted `#` line as a comment.
 pub fn comment(text: &str) -> String {
@@ -28,28 +19,6 @@ pub fn comment(text: &str) -> String {
     });
 
     "# ".chars().chain(inert).collect()
-}
-
-/// Returns the words of each command of a pipe, as a POSIX shell reads them; none if the line needs more of a shell. Undoes
-/// [`quoted`].
-pub fn pipe(line: &str) -> Option<Vec<Vec<String>>> {
-    let mut commands = vec![Vec::new()];
-    let mut word = None::<String>;
-    let mut rest = line.chars();
-    while let Some(c) = rest.next() {
-        match c {
-            '\'' => word.get_or_insert_default().extend(rest.by_ref().take_while(|c| *c != '\'')),
-            '\\' => word.get_or_insert_default().push(rest.next()?),
-            ' ' | '|' => {
-                commands.last_mut()?.extend(word.take());
-                commands.extend((c == '|').then(Vec::new));
-            }
-            '&' | ';' | '<' | '>' | '(' | ')' | '$' | '`' | '"' | '\n' => return None,
-            c => word.get_or_insert_default().push(c),
-        }
-    }
-    commands.last_mut()?.extend(word);
-    Some(commands)
 }
 
 /// Returns a text as one word that a command does not take for an option; none where it would: what is named so cannot be
@@ -81,23 +50,6 @@ pub fn git_in(repo: &Path) -> String {
     if repo == Path::new(".") { "git".to_owned() } else { format!("git -C {}", quoted(&repo.to_string_lossy())) }
 }
 
-/// Returns a hint as it is typed after a command that was given a repository and a base: git runs in that repository, and
-/// leeward is given both again.
-pub fn typed_again(hint: &str, repo: &Path, base: Option<&str>) -> String {
-    let repo = Some(repo).filter(|repo| *repo != Path::new(".")).map(|repo| quoted(&repo.to_string_lossy()));
-    let starts = |words: &[&str]| words.iter().any(|word| hint.starts_with(word));
-    if starts(&["git "]) && !starts(&["git -C ", "git config --global "]) {
-        return repo.map_or_else(|| hint.to_owned(), |repo| format!("cd {repo} && {hint}"));
-    }
-    let mut hint = hint.to_owned();
-    if starts(&["leeward plan ", "leeward propose ", "leeward verify ", "leeward status"]) {
-        for (flag, value) in [(" --repo ", repo), (" --base ", base.map(quoted))] {
-            hint.extend(value.filter(|_| !hint.contains(flag)).map(|value| format!("{flag}{value}")));
-        }
-    }
-    hint
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -118,21 +70,5 @@ mod tests {
         assert_eq!(of("", "-s", Some("a"), "x"), None);
         assert_eq!(of("", "ConfigMap", Some("--token"), "x"), None);
         assert_eq!(operand("--all"), None);
-    }
-
-    #[test]
-    fn makes_one_word_of_any_text() {
-        assert_eq!(quoted("prod:pxc-a/cluster1"), "prod:pxc-a/cluster1");
-        assert_eq!(quoted("minio a; rm -rf ~"), "'minio a; rm -rf ~'");
-        assert_eq!(quoted("it's"), "'it'\\''s'");
-        assert_eq!(quoted(""), "''");
-    }
-
-    proptest::proptest! {
-        #[test]
-        fn a_pipe_gives_back_what_was_quoted(words in proptest::collection::vec(".*", 1..5)) {
-            let line = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
-            proptest::prop_assert_eq!(pipe(&line), Some(vec![words]));
-        }
     }
 }

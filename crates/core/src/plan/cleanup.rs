@@ -10,6 +10,7 @@ use super::desired::{Desired, read};
 use super::draft::Draft;
 use super::protect::incident;
 use super::request::{Request, Scope, Subject};
+use crate::lifecycle::{IncidentState, has_resume_stage};
 use crate::model::backup::{Backup, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage, To};
@@ -50,7 +51,7 @@ pub(super) fn cleanup(request: &Request, subject: &Subject) -> Result<Desired, F
     let mut changes = changes(&subject.bare.backup, current, &incident)?;
     changes.retain(|change| !matches!(change, Change::AddStorage { name, .. } if gone.contains(name)));
     changes.extend(gone.iter().map(|name| Change::RemoveStorage { name: name.clone() }));
-    Ok(Desired { affected, backup: read(&block)?, incident, changes, stages: 1 })
+    Ok(Desired { affected, backup: read(&block)?, incident, changes })
 }
 
 /// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the overlay.
@@ -75,11 +76,12 @@ fn refuse_unfinished(opened: &Incident, subject: &Subject) -> Result<(), Finding
     let current = &subject.current.backup;
     let is_in_use = |storages: &[String]| storages.iter().any(|name| current.schedules_on(name).next().is_some());
     let is_off = opened.pitr.was_enabled && !current.pitr.enabled;
+    let state = IncidentState::new(opened, current.pitr.enabled || !bare.pitr.enabled);
     let is_own = subject.incident_in_base.as_ref().is_some_and(|own| own.id == opened.id);
     let which = if is_own { String::new() } else { format!("--incident {} ", quoted(&opened.id)) };
     let first = |stage: Stage| format!("{which}--stage {}", stage.word());
     let (fact, hint) = match opened.action {
-        _ if opened.awaits_binlogs(current.pitr.enabled || !bare.pitr.enabled) => (
+        _ if opened.stage == Stage::Failback && state.is_pitr_paused => (
             "point-in-time recovery is still off: stage failback turns it on after a backup at home",
             first(Stage::Failback),
         ),
@@ -94,7 +96,7 @@ fn refuse_unfinished(opened: &Incident, subject: &Subject) -> Result<(), Finding
         Action::Move if !opened.has_moved() && is_in_use(&opened.from.storages) => {
             ("the backups have not moved yet: stage resume comes first", first(Stage::Resume))
         }
-        Action::Failover | Action::Rotate if opened.has_resume() && is_off => {
+        Action::Failover | Action::Rotate if has_resume_stage(opened) && is_off => {
             ("point-in-time recovery is still off: stage resume comes first", first(Stage::Resume))
         }
         _ => return Ok(()),
@@ -161,7 +163,7 @@ fn kept(subject: &Subject, storages: &[String], left: &[String]) -> Finding {
         let fact = format!("storages stay, because their Backups were not read: `{names}`");
         let (fact, hint) = match &subject.backups_unknown {
             Some(reason) => (format!("{fact}; {}", reason.fact), reason.hint.clone()),
-            None => (fact, Some("--context NAME".to_owned())),
+            None => (fact, Some("--context NAME".into())),
         };
         return Finding { hint, ..Finding::warn("backups-not-read", fact) };
     };

@@ -20,8 +20,6 @@ pub(super) struct Desired {
     pub incident: Incident,
     /// The changes against the cluster without the overlay.
     pub changes: Vec<Change>,
-    /// How many stages this action has for this cluster.
-    pub stages: u8,
 }
 
 /// Reads a block that was made here.

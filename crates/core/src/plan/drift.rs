@@ -71,7 +71,7 @@ fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) 
         latest = later;
     }
     if latest.id == incident.id && incident.stage == Stage::Protect {
-        return again(incident);
+        return again(incident).to_string();
     }
 
     let taken: BTreeSet<&str> = history.iter().map(|other| other.id.as_str()).collect();

@@ -42,7 +42,7 @@ pub(super) fn failback(request: &Request, subject: &Subject) -> Result<Desired, 
     let backup = read(&block)?;
     let changes = changes(bare, &backup, &incident)?;
     let affected = Affected { storages: opened.old_homes(), endpoint: opened.from.endpoint.clone() };
-    Ok(Desired { affected, backup, incident, changes, stages: if waits { 2 } else { 1 } })
+    Ok(Desired { affected, backup, incident, changes })
 }
 
 /// Returns whether binlogs have to wait for a backup at home: the collector stops every backup if its keys do not work

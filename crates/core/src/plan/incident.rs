@@ -6,9 +6,9 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::failure::Failure;
-use crate::model::incident::{Action, Incident};
+use crate::model::incident::{Action, Incident, Stage};
 use crate::model::name::{INCIDENT_ID_MAX, IncidentId};
-use crate::model::shell::quoted;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// Returns the open incident of a place, the newest where there are several.
 pub fn open_incident<'a>(
@@ -57,13 +57,28 @@ pub(super) fn next_id(id: &str, taken: &BTreeSet<&str>) -> String {
     }
 }
 
-/// Returns the command that renders stage protect of an incident again. The incident knows its storage and its target.
-pub fn again(opened: &Incident) -> String {
-    let new_secret = Some(&opened.to.target).filter(|name| opened.action == Action::Rotate && !name.is_empty());
-    let new_secret = new_secret.map(|name| format!(" --credentials-secret {}", quoted(name))).unwrap_or_default();
-    let id = quoted(&opened.id);
-    let cluster = quoted(&opened.cluster.shown());
-    format!("leeward propose --incident {id} --cluster {cluster}{new_secret}")
+/// Returns the command that proposes stage protect of an incident again. The incident records its storage and target.
+// RENAME: protect_command
+pub fn again(incident: &Incident) -> SuggestedCommand {
+    let has_new_secret = incident.action == Action::Rotate && !incident.to.target.is_empty();
+
+    SuggestedCommand::leeward(Subcommand::Propose)
+        .flag("--incident", &incident.id)
+        .flag("--cluster", incident.cluster.shown())
+        .optional_flag("--credentials-secret", has_new_secret.then_some(&incident.to.target))
+}
+
+/// Returns the command that proposes the current stage of an incident again, which restores its overlay.
+pub fn repair_command(incident: &Incident) -> SuggestedCommand {
+    if incident.stage == Stage::Protect {
+        return again(incident);
+    }
+
+    SuggestedCommand::leeward(Subcommand::Propose)
+        .flag("--incident", &incident.id)
+        .flag("--stage", incident.stage.word())
+        .flag("--cluster", incident.cluster.shown())
+        .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
 }
 
 #[cfg(test)]

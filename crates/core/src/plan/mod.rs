@@ -35,7 +35,7 @@ pub use cleanup::keep_storages;
 pub use drift::{check_added_schedules, find_returned_schedule};
 pub(crate) use failover::POD_FIELDS;
 pub use failover::kept_target;
-pub use incident::{again, incident_id, open_incident};
+pub use incident::{again, incident_id, open_incident, repair_command};
 pub use request::{LeftStorage, Proof, Request, Returned, Scope, Subject};
 pub use site_shared::{Instance, check_instances, describe_instances};
 
@@ -45,6 +45,7 @@ use failback::failback;
 use protect::protect;
 use resume::resume;
 
+use crate::lifecycle::IncidentState;
 use crate::model::backup::Backup;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level};
@@ -62,8 +63,9 @@ pub struct ClusterPlan {
     pub rules: Rules,
     /// What `incident.yaml` will say; `None` where the plan is refused.
     pub incident: Option<Incident>,
-    /// How many stages this action has for this cluster.
-    pub stages: u8,
+    /// The state of the incident once the plan is merged; `None` if the plan is refused.
+    #[serde(skip)]
+    pub state: Option<IncidentState>,
     /// What the overlay changes, in the order it is written.
     pub changes: Vec<Change>,
     /// What merging this changes against the base, which may have an earlier stage already.
@@ -145,6 +147,9 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
                 }
             }
             locations::require_locations(&desired.backup, &mut findings);
+            // Point-in-time recovery is not paused if the user's own manifests have turned it off since.
+            let is_pitr_enabled = desired.backup.pitr.enabled || !subject.bare.backup.pitr.enabled;
+            let state = IncidentState::at_stage(&desired.incident, request.stage, is_pitr_enabled);
             let incident = Some(desired.incident);
             let current = &subject.current.backup;
             let effect =
@@ -158,7 +163,7 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
                 cluster: subject.bare,
                 rules: subject.rules,
                 incident,
-                stages: desired.stages,
+                state: Some(state),
                 changes,
                 effect,
                 desired: desired.backup,
@@ -170,7 +175,7 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
             cluster: subject.bare,
             rules: subject.rules,
             incident: None,
-            stages: 1,
+            state: None,
             changes: Vec::new(),
             effect: Vec::new(),
             findings: vec![finding],

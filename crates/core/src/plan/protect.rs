@@ -44,9 +44,7 @@ pub(super) fn protect(request: &Request, subject: &Subject) -> Result<Desired, F
             "nothing in Git has to change: backups read the Secret when they start, and no binlog collector runs";
         return Err(Finding::refuse("nothing-to-change", fact).hint("put the new keys into the Secret"));
     }
-    let is_resumed = incident.moves_binlogs() && incident.action != Action::Buffer && !backup.pitr.enabled;
-    let stages = if is_resumed || incident.action == Action::Move { 2 } else { 1 };
-    Ok(Desired { affected, backup, incident, changes, stages })
+    Ok(Desired { affected, backup, incident, changes })
 }
 
 /// Notes on each storage that got a new key on which day that ends, for `status` to warn. A note on the old key goes, one that

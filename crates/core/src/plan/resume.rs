@@ -11,6 +11,7 @@ use super::drift::find_returned_schedule;
 use super::incident::again;
 use super::request::{Request, Subject};
 use super::retention;
+use crate::lifecycle::has_resume_stage;
 use crate::model::backup::{Backup, Storage};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
@@ -30,7 +31,7 @@ pub(super) fn resume(request: &Request, subject: &Subject) -> Result<Desired, Fi
         let hint = format!("leeward propose --cluster {cluster} --storage {storage} --to TARGET");
         return Err(Finding::refuse("buffer-resume", fact).hint(hint));
     }
-    if !opened.has_resume() {
+    if !has_resume_stage(opened) {
         let fact = "nothing to resume: this incident did not turn point-in-time recovery off";
         return Err(Finding::refuse("stage-unknown", fact));
     }
@@ -60,7 +61,7 @@ pub(super) fn resume(request: &Request, subject: &Subject) -> Result<Desired, Fi
     };
     let affected = Affected { storages: opened.from.storages.clone(), endpoint: opened.from.endpoint.clone() };
     let changes = changes(&subject.bare.backup, &backup, &incident)?;
-    Ok(Desired { affected, backup, incident, changes, stages: 2 })
+    Ok(Desired { affected, backup, incident, changes })
 }
 
 /// Returns the moved schedules of an outage without those that were deleted from the manifests since.

@@ -48,7 +48,7 @@ mod tests {
 
     /// Returns how grave a finding is, with its hint.
     fn said(preview: &RootPreview, id: &str) -> Option<(Level, Option<String>)> {
-        preview.findings.iter().find(|finding| finding.id == id).map(|finding| (finding.level, finding.hint.clone()))
+        preview.findings.iter().find(|finding| finding.id == id).map(|finding| (finding.level, finding.hint_text()))
     }
 
     #[test]

@@ -210,7 +210,7 @@ proptest! {
             }
             let deployed = root(&before.iter().collect::<Vec<_>>(), &after.iter().collect::<Vec<_>>());
             // What answers for the API server may repeat what it was sent before.
-            let said = Trouble::new(Reason::CannotTell, format!("a webhook said `{}`", secrets[2])).hint(&secrets[2]);
+            let said = Trouble::new(Reason::CannotTell, format!("a webhook said `{}`", secrets[2])).hint(secrets[2].clone());
             let outputs = [Reading::Found(owner(method)), Reading::Unread(said)].map(|own| {
                 reading.objects.insert(Object::new(owner(method)).id, own);
                 let preview = previewed(&deployed, &reading, method, &options);

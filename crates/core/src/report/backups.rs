@@ -10,6 +10,7 @@ use super::clock::lasting;
 use super::text::{Page, counted};
 use super::{Report, next_step};
 use crate::backups::{HeldBackup, Kept};
+use crate::suggestion::Hint;
 use crate::verify::size;
 
 /// The heads of the table.
@@ -33,7 +34,7 @@ pub struct BackupsReport {
     pub script: Option<String>,
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
 }
 
 /// A storage that backups are on.

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::text::{Page, few};
 use crate::model::finding::Finding;
+use crate::suggestion::Hint;
 
 /// A finding.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -18,7 +19,7 @@ pub struct FindingLine {
     /// The fact.
     pub fact: String,
     /// A command or a field that solves it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 /// Of more similar warnings than this, two are written.
@@ -30,7 +31,7 @@ const UNREAD: &str = "unread";
 
 impl FindingLine {
     /// Returns that something was not read.
-    pub(super) fn unread(fact: &str, hint: Option<&String>) -> Self {
+    pub(super) fn unread(fact: &str, hint: Option<&Hint>) -> Self {
         Self { id: String::new(), level: UNREAD.to_owned(), fact: fact.to_owned(), hint: hint.cloned() }
     }
 

@@ -6,6 +6,7 @@ use serde::Serialize;
 use super::text::{Page, counted, few, grouped};
 use super::{Report, next_step};
 use crate::publish::Delivery;
+use crate::suggestion::Hint;
 
 /// How many Secrets the short text names.
 const SHOWN: usize = 3;
@@ -38,7 +39,7 @@ pub struct KeyReport {
     pub warnings: Vec<String>,
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
 }
 
 /// A folder that backups use.

@@ -32,7 +32,7 @@ pub use plan::{
     ClusterReport, FileLine, PlanReport, Proof, ProposalLine, PullLine, RefusalLine, changed_lines, unified,
 };
 pub use preview::{PreviewReport, Summary};
-pub use pull::{Ways, pull_body, pull_title};
+pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
 pub use revision::BaseLine;
 pub use status::{IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine, Standing, StatusReport};
 pub use text::{SIGN_COLUMN, few};

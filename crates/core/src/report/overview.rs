@@ -1,6 +1,7 @@
 //! What `leeward` without a verb says if no incident is open: how many clusters back up to what, and what to type.
 
 use super::text::{Page, counted, names};
+use crate::suggestion::Hint;
 
 /// Where a repository without an open incident stands.
 pub struct Overview {
@@ -17,7 +18,7 @@ pub struct Overview {
     /// What could not be read.
     pub unread: Vec<Unread>,
     /// The commands that find the cause of failed backups.
-    pub next: Vec<String>,
+    pub next: Vec<Hint>,
 }
 
 /// Something that could not be read.
@@ -25,7 +26,7 @@ pub struct Unread {
     /// Why.
     pub fact: String,
     /// What helps.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 pub fn overview(report: &Overview) -> String {

@@ -1,17 +1,12 @@
 //! The title and the text of a pull request: what changes, what merging does to the live cluster, how to verify, how to go back.
 
+mod follow_up;
+
+pub use follow_up::{ClusterFollowUp, FollowUp};
+
 use super::escape::escaped;
 use super::markdown;
 use super::{PlanReport, PreviewReport, Report as _};
-
-/// The commands that follow a pull request.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Ways {
-    /// The command for the next stage, after a backup succeeded; `None` if this stage is the last.
-    pub resume: Option<String>,
-    /// The command that prints the whole plan again.
-    pub whole: String,
-}
 
 /// Returns the title: what `propose` commits under.
 pub fn pull_title(report: &PlanReport) -> String {
@@ -26,7 +21,7 @@ pub fn pull_title(report: &PlanReport) -> String {
 }
 
 /// Returns the text in at most `room` bytes. If not all fits, the differences of objects go first.
-pub fn pull_body(report: &PlanReport, preview: Option<&PreviewReport>, ways: &Ways, room: usize) -> String {
+pub fn pull_body(report: &PlanReport, preview: Option<&PreviewReport>, follow_up: &FollowUp, room: usize) -> String {
     let mut report = report.clone();
     // The base moves by itself: a text that named its commit would change although the plan did not.
     report.base.commit.clear();
@@ -42,37 +37,12 @@ pub fn pull_body(report: &PlanReport, preview: Option<&PreviewReport>, ways: &Wa
         report.text(with_details) + &live.unwrap_or_default()
     };
     let short = text(&report, false);
-    let after = after(&report, ways);
+    let after = follow_up.to_markdown(&report);
     let room = room.saturating_sub(after.len());
     if short.len() + text(&report, true).len() + markdown::FRAME > room {
         report.clusters.iter_mut().for_each(|cluster| cluster.diff.clear());
     }
     markdown::page(&report.heading(), (&short, &text(&report, true)), room) + &after
-}
-
-/// Returns how to verify and how to go back.
-fn after(report: &PlanReport, ways: &Ways) -> String {
-    let resume = ways.resume.as_ref().map(|command| {
-        format!("3. Point-in-time recovery stays off until then. The next stage turns it on again:\n{}", code(command))
-    });
-    format!(
-        "\nPrint the whole plan:\n{}\n\
-         ### How to verify\n\n\
-         1. The controller applied the merge commit, and the cluster's `status.state` is `ready`.\n\
-         2. A backup on the new storage succeeded: `kubectl get pxc-backup -A` shows one that started after the merge as \
-         `Succeeded`.\n{}\n\
-         ### How to go back\n\n\
-         Revert the merge of this pull request. Backups that were made since then stay where they are. Keep the storages \
-         and Secrets that their Backup objects name. Incident `{}` is then no longer in Git.\n",
-        code(&ways.whole),
-        resume.unwrap_or_default(),
-        report.incident
-    )
-}
-
-/// Returns a command in a fence.
-fn code(command: &str) -> String {
-    format!("\n{}", markdown::fenced("sh", &escaped(command)))
 }
 
 #[cfg(test)]

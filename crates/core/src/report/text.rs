@@ -4,6 +4,8 @@
 use std::fmt::Display;
 
 use super::escape::escaped;
+use crate::redact;
+use crate::suggestion::Hint;
 
 /// The columns that a line of prose takes at most.
 pub(super) const WIDTH: usize = 100;
@@ -74,8 +76,9 @@ impl Page {
     }
 
     /// Writes what to type next: one command that fits beside the word, else each on a line of its own.
-    pub(super) fn next<'a>(&mut self, commands: impl IntoIterator<Item = &'a String>) {
-        let commands: Vec<&String> = commands.into_iter().collect();
+    pub(super) fn next<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
+        let commands: Vec<String> =
+            commands.into_iter().map(|hint| hint.clone().redacted(redact::text).to_string()).collect();
         match commands.as_slice() {
             [] => {}
             [one] if one.chars().count() + "Next: ".len() <= WIDTH => self.line(&format!("Next: {one}")),

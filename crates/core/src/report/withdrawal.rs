@@ -6,6 +6,7 @@ use super::revision::short;
 use super::text::{Page, few};
 use super::{PullLine, Report, next_step};
 use crate::model::incident::Stage;
+use crate::suggestion::Hint;
 
 /// What `withdraw` says.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -26,7 +27,7 @@ pub struct WithdrawalReport {
     pub open: Vec<String>,
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
 }
 
 /// A branch at a remote.

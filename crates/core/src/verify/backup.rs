@@ -8,6 +8,7 @@ use super::verdict::{Check, CheckName};
 use crate::model::live::Trouble;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::shell::operand;
+use crate::suggestion::Hint;
 
 /// The backup that is followed, as far as it was read.
 #[derive(Debug, Clone, PartialEq)]
@@ -56,7 +57,7 @@ pub struct FailingPod {
     /// Whether trying again cannot mend it.
     pub is_sure: bool,
     /// What mends it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 /// Returns whether the backup succeeded.
@@ -162,7 +163,7 @@ fn failed(backup: &BackupObject, pods: &Pods) -> Check {
     };
     let check = Check::failed(CheckName::Backup, format!("`{name}` Failed{says}"));
     let hint = pods.ill.first().and_then(|ill| ill.hint.clone());
-    unread(pods, check.hint(hint.unwrap_or_else(|| "--test-backup".to_owned())))
+    unread(pods, check.hint(hint.unwrap_or_else(|| "--test-backup".into())))
 }
 
 /// Returns how far a backup is.
@@ -223,12 +224,12 @@ mod tests {
     /// Returns what a backup comes to five minutes after it was made.
     fn of(followed: &Followed) -> (Outcome, String, Option<String>) {
         let check = backup(followed, "2026-11-22T10:05:00Z".parse().unwrap());
-        (check.outcome, check.fact, check.hint)
+        (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
     }
 
     /// Returns pods of which the newest is ill.
     fn ill(is_sure: bool) -> Pods {
-        let hint = Some("leeward plan --storage minio-b".to_owned());
+        let hint = Some("leeward plan --storage minio-b".into());
         let ill =
             FailingPod { pod: "xb-b1-x".to_owned(), fact: "AccessDenied: the key may not".to_owned(), is_sure, hint };
         Pods { ill: vec![ill], failed: 2, running: 1, tries: Some(10), trouble: None }
@@ -247,7 +248,7 @@ mod tests {
         assert_eq!(of(&Followed::There(object(&error), Pods::default())), (Outcome::Failed, fact, hint));
         let silent = Followed::There(object(&json!({"state": "Failed"})), ill(true));
         let fact = "`b1` Failed; pod xb-b1-x: AccessDenied: the key may not".to_owned();
-        let hint = Some("leeward plan --storage minio-b".to_owned());
+        let hint = Some("leeward plan --storage minio-b".into());
         assert_eq!(of(&silent), (Outcome::Failed, fact, hint));
     }
 

@@ -171,7 +171,7 @@ mod tests {
         let backups = [("old", "Running"), ("done", "Failed"), ("good", "Succeeded"), ("mine", "Starting")]
             .map(|(name, state)| backup(name, state));
         let check = lock(given, Ok(&backups), Some("mine"), &|_| holder.clone()).unwrap();
-        (check.outcome, check.fact, check.hint)
+        (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
     }
 
     /// Returns what a check should say.
@@ -232,7 +232,7 @@ mod tests {
         let trouble = forbidden();
         let unlisted = |given: &Lock| {
             let check = lock(given, Err(&trouble), None, &|_| Holder::Idle).unwrap();
-            (check.outcome, check.fact, check.hint)
+            (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
         };
         let unread = "`old-u-1` holds the backup lock; the list of backups was not read: `ci` may not";
         assert_eq!(unlisted(&by("old-u-1")), says(Outcome::CannotTell, unread, Some("grant it")));

@@ -126,6 +126,6 @@ mod tests {
         let check = secret(&[seen], None).unwrap();
         let fact = "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
         assert_eq!((check.outcome, check.fact.as_str()), (Outcome::CannotTell, fact));
-        assert_eq!(check.hint.as_deref(), Some("grant verb `get` on `secrets` in namespace `pxc`"));
+        assert_eq!(check.hint_text().as_deref(), Some("grant verb `get` on `secrets` in namespace `pxc`"));
     }
 }

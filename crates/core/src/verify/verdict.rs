@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model::live::Trouble;
+use crate::suggestion::Hint;
 
 /// The checks, in the order in which they come.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
@@ -74,10 +75,15 @@ pub struct Check {
     /// The fact it rests on: lower case, the thing in backticks.
     pub fact: String,
     /// A command or a field that mends it, or that lets it be told.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 impl Check {
+    /// Returns the hint as it is printed.
+    pub fn hint_text(&self) -> Option<String> {
+        self.hint.as_ref().map(Hint::to_string)
+    }
+
     /// Returns a check that holds.
     pub fn passed(name: CheckName, fact: impl Into<String>) -> Self {
         Self { name, outcome: Outcome::Passed, fact: fact.into(), hint: None }
@@ -105,7 +111,7 @@ impl Check {
 
     /// Returns the check with what mends it.
     #[must_use]
-    pub fn hint(mut self, hint: impl Into<String>) -> Self {
+    pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }

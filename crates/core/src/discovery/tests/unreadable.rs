@@ -68,9 +68,9 @@ fn two_kustomization_files_are_refused_where_they_are_asked_for() {
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
         ("pxc/Kustomization", "resources: [cr.yaml]"),
     ]);
-    assert_eq!(tree.survey().findings[0].hint.as_deref(), Some("git rm pxc/Kustomization"));
+    assert_eq!(tree.survey().findings[0].hint_text().as_deref(), Some("git rm pxc/Kustomization"));
     let error = tree.named("pxc").unwrap_err();
-    assert_eq!((kind_of(&error), hint_of(&error)), (Failed::Refused, Some("git rm pxc/Kustomization")));
+    assert_eq!((kind_of(&error), hint_of(&error)), (Failed::Refused, Some(&"git rm pxc/Kustomization".into())));
 }
 
 #[test]

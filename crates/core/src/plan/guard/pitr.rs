@@ -138,7 +138,7 @@ fn stays(context: &Context) -> Option<Finding> {
     );
     // The target cannot also be the failed storage.
     let hint = (storage.name != incident.to.target).then(|| format!("--storage {}", quoted(&storage.name)));
-    Some(Finding { hint, ..Finding::warn("pitr-stays", fact) })
+    Some(Finding { hint: hint.map(Into::into), ..Finding::warn("pitr-stays", fact) })
 }
 
 /// Warns where no schedule moved: a Backup that succeeded was written to another place than the binlogs' new one.

@@ -33,7 +33,7 @@ fn schedules_and_binlogs_return_together() {
 fn binlogs_wait_beside_volumes_until_a_schedule_wrote_a_backup_at_home() {
     let first = failback(Case::buffer());
     assert_eq!(is_home(&first), (true, false));
-    assert_eq!(first.plan().stages, 2);
+    assert_eq!(first.plan().state.unwrap().step_and_total().1, 2);
     assert_eq!(is_home(&failback(first)), (true, true));
 }
 
@@ -61,7 +61,10 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     let first = failback(rotated.clone());
     assert_eq!(is_home(&first), (true, false));
     assert_eq!(first.plan().incident.unwrap().confirmed_backup, None, "that backup had the new keys");
-    assert_eq!((&first.plan().desired.storages, first.plan().stages), (&first.subject.bare.backup.storages, 2));
+    assert_eq!(
+        (&first.plan().desired.storages, first.plan().state.unwrap().step_and_total().1),
+        (&first.subject.bare.backup.storages, 2)
+    );
     let fact = "Secret `a-keys` needs working keys before you merge this: no backup can prove them earlier";
     first.says("secret-content", &format!("warn: {fact}"));
     let fact = "keep Secret `a-keys-2` with working keys as long as any Backup uses it (new backups use `a-keys`)";
@@ -72,7 +75,7 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     assert!(second.findings("unconfirmed").starts_with("refuse: no successful full backup is known on `minio-a`"));
     assert_eq!(is_home(&failback(second)), (true, true));
     let alone = failback(rotated.base("pitr: {enabled: false}"));
-    assert_eq!((is_home(&alone), alone.plan().stages), ((true, true), 1));
+    assert_eq!((is_home(&alone), alone.plan().state.unwrap().step_and_total().1), ((true, true), 1));
 }
 
 #[test]

@@ -167,7 +167,7 @@ fn a_suspended_source_is_said() {
     let said = preview.findings.iter().find(|finding| finding.id == "suspended").unwrap();
     let fact = "`GitRepository flux-system/fleet` is suspended: merging changes nothing until it is resumed";
     let hint = "flux resume source git fleet --namespace flux-system";
-    assert_eq!((said.fact.as_str(), said.hint.as_deref()), (fact, Some(hint)));
+    assert_eq!((said.fact.as_str(), said.hint_text().as_deref()), (fact, Some(hint)));
 }
 
 #[test]

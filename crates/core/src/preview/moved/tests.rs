@@ -74,7 +74,7 @@ fn an_object_whose_two_controllers_nothing_orders_cannot_be_told_and_is_never_a_
     assert_eq!(said(&old), format!("moves to the root `new`: {fact}"));
     assert_eq!(said(&new), format!("comes from the root `pxc`: {fact}"));
     let hint = "kubectl annotate perconaxtradbcluster.pxc.percona.com cluster1 -n pxc kustomize.toolkit.fluxcd.io/prune=disabled";
-    assert_eq!(old.trouble.unwrap().hint.as_deref(), Some(hint));
+    assert_eq!(old.trouble.unwrap().hint_text().as_deref(), Some(hint));
 }
 
 #[test]

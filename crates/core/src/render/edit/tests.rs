@@ -32,7 +32,10 @@ fn edits(item: &Item, before: &str, after: &str) {
 /// Asserts the refusal's fact and hint.
 fn refuses(before: &str, fact: &str, hint: &str) {
     let failure = insert(before.as_bytes(), &component()).unwrap_err();
-    assert_eq!((failure.fact.as_str(), failure.hint.as_deref()), (fact, Some(hint).filter(|hint| !hint.is_empty())));
+    assert_eq!(
+        (failure.fact.as_str(), failure.hint_text().as_deref()),
+        (fact, Some(hint).filter(|hint| !hint.is_empty()))
+    );
 }
 
 /// Stands for the component's line in the examples.
@@ -306,5 +309,5 @@ fn removes_a_reformatted_entry() {
 #[test]
 fn never_advises_removing_an_entry_that_it_cannot_edit() {
     let failure = take_back(b"components: &list\n- a\n- x\nother: *list\n", "x").unwrap_err();
-    assert!(failure.hint.unwrap().starts_with("keep the entry"));
+    assert!(failure.hint_text().unwrap().starts_with("keep the entry"));
 }

@@ -16,6 +16,7 @@ use crate::diagnose::{
     Side, Since, Site, Suspect,
 };
 use crate::model::live::Reason;
+use crate::suggestion::Hint;
 
 /// What to do if no other S3 storage is known.
 const BUFFERED: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
@@ -78,7 +79,7 @@ pub struct DiagnosisReport {
     /// What to type next, if anything has to be done.
     #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
     #[schemars(with = "next_step::Next")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
 }
 
 /// Whether backups can move to a storage.
@@ -166,7 +167,7 @@ pub struct UnseenLine {
     /// Why.
     pub fact: String,
     /// What solves it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 /// What fails at another place.
@@ -189,7 +190,7 @@ pub struct SourceLine {
 
 impl DiagnosisReport {
     /// Returns the report of a diagnosis.
-    pub fn of(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<String>) -> Self {
+    pub fn of(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
         let leading = &diagnosis.leading;
         let cause = leading.cause;
         let is_doubtful = diagnosis.contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
@@ -258,7 +259,7 @@ impl DiagnosisReport {
     /// Says that backups have left the place that fails: nothing is moved away from there again.
     pub fn leave(&mut self, fact: String, next: String) {
         if self.calls_for.action().is_some() {
-            (self.calls_for, self.advice, self.next) = (Remedy::LookFurther, fact, Some(next));
+            (self.calls_for, self.advice, self.next) = (Remedy::LookFurther, fact, Some(next.into()));
         }
     }
 

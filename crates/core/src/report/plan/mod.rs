@@ -15,6 +15,7 @@ use super::{Report, next_step};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::plan::Change;
+use crate::suggestion::Hint;
 
 /// What `plan` and `propose` say.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -46,7 +47,7 @@ pub struct PlanReport {
     pub proposal: Option<ProposalLine>,
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
     /// The lines of a script that makes the change without Git, if that was asked for.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub direct: Vec<String>,
@@ -60,7 +61,7 @@ pub struct RefusalLine {
     /// The fact.
     pub error: String,
     /// What solves it.
-    pub hint: Option<String>,
+    pub hint: Option<Hint>,
 }
 
 /// What `propose` came to.

@@ -65,7 +65,7 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
         Action::CannotTell,
     ]);
     let finding = (hostile(), option::of(hostile()))
-        .prop_map(|(fact, hint)| Finding { hint, ..Finding::warn("some-guard", fact) });
+        .prop_map(|(fact, hint)| Finding { hint: hint.map(Into::into), ..Finding::warn("some-guard", fact) });
     let changes = || vec(change(), 0..4);
     let said = (option::of((hostile(), option::of(hostile()))), vec((hostile(), hostile()), 0..3), vec(finding, 0..3));
     ("[a-z]{8,20}", hostile(), action, (changes(), changes(), changes()), said).prop_map(
@@ -78,7 +78,11 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
                 name,
             },
             action,
-            trouble: trouble.map(|(fact, hint)| Trouble { reason: Reason::Forbidden, fact, hint }),
+            trouble: trouble.map(|(fact, hint)| Trouble {
+                reason: Reason::Forbidden,
+                fact,
+                hint: hint.map(Into::into),
+            }),
             basis: Basis::Predicted,
             intended,
             drift,
@@ -110,7 +114,7 @@ fn report() -> impl Strategy<Value = PreviewReport> {
         requests: None,
         builder: "leeward".to_owned(),
         roots,
-        next,
+        next: next.map(Into::into),
         is_partial: false,
     })
 }

@@ -20,6 +20,7 @@ use super::{Report, json, next_step};
 use crate::model::finding::Finding;
 use crate::preview::{Action, ObjectPreview, RootPreview};
 use crate::redact::{self, Redactor};
+use crate::suggestion::Hint;
 
 /// What `preview` says.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -40,7 +41,7 @@ pub struct PreviewReport {
     pub findings: Vec<Finding>,
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
     /// Whether a root that changes could not be built, and so is not among the roots.
     #[serde(skip)]
     pub is_partial: bool,

@@ -60,7 +60,7 @@ fn report(roots: Vec<RootPreview>) -> PreviewReport {
         builder: "leeward".to_owned(),
         roots,
         findings: Vec::new(),
-        next: Some("leeward verify --incident minio-a-1122 --context prod-a --test-backup".to_owned()),
+        next: Some("leeward verify --incident minio-a-1122 --context prod-a --test-backup".into()),
         is_partial: false,
     }
 }

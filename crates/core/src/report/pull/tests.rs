@@ -1,13 +1,16 @@
-//! The text fits every room, in a fixed order, and is whole wherever it is cut short.
+//! Tests of the pull request body: its advice at each stage, and how it is shortened to fit a forge.
 
 use proptest::prelude::*;
 
 use super::*;
+use crate::lifecycle::IncidentState;
+use crate::lifecycle::tests::{describe_state, reachable_states};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::report::{BaseLine, ClusterReport, FileLine, Proof};
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// Returns a cluster whose diff, names and findings hold what could open or close a part of Markdown.
+/// Returns a cluster report with Markdown syntax in its finding.
 fn cluster(number: usize, diff: &str) -> ClusterReport {
     ClusterReport {
         cluster: format!("pxc-{number}/cluster"),
@@ -16,13 +19,12 @@ fn cluster(number: usize, diff: &str) -> ClusterReport {
         changes: Vec::new(),
         unchanged_schedules: Vec::new(),
         is_refused: false,
-        findings: vec![Finding::warn("retention-frozen", "backups | of ``` a\n```").hint("--flag |")],
+        findings: vec![Finding::warn("retention-frozen", "backups | of ``` a\n```").hint("a | b")],
         activation: Some("a line".to_owned()),
         diff: diff.to_owned(),
     }
 }
 
-/// Returns a report on so many clusters.
 fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
     PlanReport {
         clock: Vec::new(),
@@ -45,12 +47,33 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
     }
 }
 
-fn ways() -> Ways {
-    Ways { resume: Some("leeward propose --stage resume".to_owned()), whole: "leeward plan --all".to_owned() }
+fn follow_up_at(state: IncidentState) -> FollowUp {
+    let verify_command = (state.stage != Stage::Cleanup).then(|| SuggestedCommand::leeward(Subcommand::Verify));
+
+    FollowUp {
+        plan_command: SuggestedCommand::leeward(Subcommand::Plan).switch("--all"),
+        base: None,
+        clusters: vec![ClusterFollowUp { state, verify_command }],
+    }
 }
 
-/// Asserts that every fence of a text is whole and that the ways on are there.
-fn assert_whole(text: &str) {
+fn follow_up() -> FollowUp {
+    follow_up_at(IncidentState { action: Action::Failover, stage: Stage::Protect, is_pitr_paused: true })
+}
+
+#[test]
+fn advice_for_every_state() {
+    let mut sections = Vec::new();
+    for state in reachable_states() {
+        let report = PlanReport { action: state.action, stage: state.stage, ..report(1, "", "") };
+        sections.push(format!("# {}\n{}", describe_state(state), follow_up_at(state).to_markdown(&report)));
+    }
+
+    insta::assert_snapshot!(sections.join("\n"));
+}
+
+/// Asserts that every code fence is closed and that the closing sections are present.
+fn assert_well_formed(text: &str) {
     assert!(text.lines().filter(|line| line.starts_with("```")).count().is_multiple_of(2), "{text}");
     for part in [
         "## Failover: incident minio-a-1122, stage protect\n",
@@ -63,36 +86,36 @@ fn assert_whole(text: &str) {
 }
 
 #[test]
-fn what_does_not_fit_is_left_out_the_differences_first() {
+fn diffs_are_dropped_first_when_the_body_is_too_long() {
     let report = report(3, &"+ a line of a diff\n".repeat(40), "it burns");
-    let whole = pull_body(&report, None, &ways(), usize::MAX);
+    let whole = pull_body(&report, None, &follow_up(), usize::MAX);
     assert!(whole.contains("+ a line of a diff") && !whole.contains("Cut to fit"));
-    assert_whole(&whole);
-    let shorter = pull_body(&report, None, &ways(), whole.len() - 1);
+    assert_well_formed(&whole);
+    let shorter = pull_body(&report, None, &follow_up(), whole.len() - 1);
     assert!(!shorter.contains("+ a line of a diff") && shorter.contains("c/2  new") && !shorter.contains("Cut to fit"));
-    assert_whole(&shorter);
+    assert_well_formed(&shorter);
 }
 
 #[test]
 fn a_thousand_clusters_fit_the_smallest_forge() {
     let report = report(3000, &"+ a line of a diff\n".repeat(40), &"reason ".repeat(20_000));
-    let text = pull_body(&report, None, &ways(), 65_024);
+    let text = pull_body(&report, None, &follow_up(), 65_024);
     assert!(text.len() <= 65_024 && text.contains("\nCut to fit.\n"), "{}", text.len());
-    assert_whole(&text);
+    assert_well_formed(&text);
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn no_room_cuts_a_fence(
+    fn truncation_never_leaves_a_code_fence_open(
         clusters in 1_usize..12,
         diff in "([-+ ][`|<>a-z ]{0,30}\n|```\n|````yaml\n|</details>\n){0,20}",
         reason in "[`|<>@a-z ]{0,60}",
-        room in 2_000_usize..30_000,
+        max_bytes in 2_000_usize..30_000,
     ) {
-        let text = pull_body(&report(clusters, &diff, &reason), None, &ways(), room);
-        prop_assert!(text.len() <= room, "{} of {room}", text.len());
-        assert_whole(&text);
+        let text = pull_body(&report(clusters, &diff, &reason), None, &follow_up(), max_bytes);
+        prop_assert!(text.len() <= max_bytes, "{} of {max_bytes}", text.len());
+        assert_well_formed(&text);
     }
 }

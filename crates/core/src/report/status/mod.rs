@@ -10,6 +10,7 @@ use super::clock::ClockReport;
 use super::finding::FindingLine;
 use super::{Report, next_step};
 use crate::model::incident::{Action, Stage};
+use crate::suggestion::Hint;
 
 /// What `status` says.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -98,7 +99,7 @@ pub struct IncidentLine {
     /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
     #[schemars(with = "next_step::Next")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
 }
 
 /// A branch that is not in the base.

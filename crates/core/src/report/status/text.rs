@@ -52,7 +52,7 @@ fn urgent(page: &mut Page, report: &StatusReport) {
     let old = report.incidents.iter().filter_map(|line| old_backups(line.live.as_ref()?));
     page.exact("old", old.take(COMMANDS));
     // Clusters of one incident often have the same command.
-    let mut next: Vec<&String> = report.incidents.iter().filter_map(|line| line.next.as_ref()).collect();
+    let mut next: Vec<_> = report.incidents.iter().filter_map(|line| line.next.as_ref()).collect();
     next.dedup();
     let more = next.len().saturating_sub(COMMANDS);
     page.next(next.into_iter().take(COMMANDS));
@@ -92,7 +92,7 @@ fn block(page: &mut Page, line: &IncidentLine) {
     page.rows("live", line.live.iter().flat_map(live));
     page.exact("old", line.live.as_ref().and_then(old_backups));
     page.rows("clock", line.clock.iter().flat_map(clock::lines));
-    page.exact("next", &line.next);
+    page.exact("next", line.next.as_ref().map(ToString::to_string));
 }
 
 /// Names the backups on the storages that an incident left, and what says more of them.

@@ -12,6 +12,7 @@ use crate::failure::{Failure, refused};
 use crate::model::incident::{Action, Stage};
 use crate::model::name::object_name;
 use crate::redact::{self, masked_lines};
+use crate::suggestion::Hint;
 use crate::verify::{Check, Outcome, Verdict};
 
 /// What `verify` says.
@@ -47,7 +48,7 @@ pub struct VerdictReport {
     /// What to type next, if anything has to be done.
     #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
     #[schemars(with = "next_step::Next")]
-    pub next: Option<String>,
+    pub next: Option<Hint>,
 }
 
 /// The cluster of a verdict.
@@ -84,7 +85,7 @@ impl VerdictReport {
         self.checks.clone_from(&verdict.checks);
         for check in &mut self.checks {
             check.fact = masked_lines(&check.fact);
-            check.hint = check.hint.as_deref().map(redact::text);
+            check.hint = check.hint.take().map(|hint| hint.redacted(redact::text));
         }
         self
     }

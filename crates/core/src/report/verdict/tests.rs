@@ -9,7 +9,7 @@ pub(super) fn report() -> VerdictReport {
         name,
         outcome,
         fact: fact.to_owned(),
-        hint: hint.map(str::to_owned),
+        hint: hint.map(Into::into),
     };
     VerdictReport {
         incident: "minio-a-1122".to_owned(),
@@ -46,7 +46,7 @@ pub(super) fn report() -> VerdictReport {
         change: Some("0a1b2c3d4e5f6071".to_owned()),
         at: "2026-11-22T10:38:00Z".to_owned(),
         opened_at: "2026-11-22T10:00:00Z".to_owned(),
-        next: Some("leeward verify --incident minio-a-1122".to_owned()),
+        next: Some("leeward verify --incident minio-a-1122".into()),
     }
 }
 

@@ -1,0 +1,46 @@
+//! The position of an incident in its life cycle.
+
+use super::{NextStep, step_after_backup};
+use crate::model::incident::Action::{self, Buffer, Failover, Move, Rotate};
+use crate::model::incident::Incident;
+use crate::model::incident::Stage::{self, Cleanup, Failback, Protect, Resume};
+
+/// The parts of an incident that decide its next step, for one cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct IncidentState {
+    pub action: Action,
+    pub stage: Stage,
+    /// Whether point-in-time recovery was on before the incident and is off at this stage.
+    pub is_pitr_paused: bool,
+}
+
+impl IncidentState {
+    /// Returns the state at the recorded stage. `is_pitr_enabled` is the cluster's setting with the overlay applied.
+    pub fn new(incident: &Incident, is_pitr_enabled: bool) -> Self {
+        Self::at_stage(incident, incident.stage, is_pitr_enabled)
+    }
+
+    /// Returns the state that the incident has at `stage`.
+    pub fn at_stage(incident: &Incident, stage: Stage, is_pitr_enabled: bool) -> Self {
+        let is_pitr_paused = match (stage, incident.action) {
+            (Protect, Failover | Rotate) => incident.moves_binlogs(),
+            (Protect, Buffer) | (Failback, Failover | Buffer | Rotate | Move) => {
+                incident.pitr.was_enabled && !is_pitr_enabled
+            }
+            (Protect, Move) | (Resume | Cleanup, Failover | Buffer | Rotate | Move) => false,
+        };
+
+        Self { action: incident.action, stage, is_pitr_paused }
+    }
+
+    /// Returns the two numbers of "step 1 of 2". A recovery and its failback are counted separately.
+    pub fn step_and_total(self) -> (u8, u8) {
+        if self.stage == Resume {
+            (2, 2)
+        } else if matches!(step_after_backup(self), NextStep::Propose(Resume | Failback)) {
+            (1, 2)
+        } else {
+            (1, 1)
+        }
+    }
+}

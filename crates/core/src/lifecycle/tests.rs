@@ -1,0 +1,90 @@
+//! A snapshot of every transition, and the properties that hold for all of them.
+
+use std::fmt::Write as _;
+
+use super::*;
+
+const VERIFIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
+const ROLLOUTS: [Rollout; 9] = [
+    Rollout::Proposed,
+    Rollout::Merged(BackupEvidence::Unknown),
+    VERIFIED,
+    Rollout::Merged(BackupEvidence::OnOriginalStorage),
+    Rollout::Drifted,
+    Rollout::Unbuildable,
+    Rollout::Superseded,
+    Rollout::Reverted,
+    Rollout::Removed,
+];
+
+/// Returns every state that an incident can reach.
+pub(crate) fn reachable_states() -> Vec<IncidentState> {
+    let mut states = Vec::new();
+    for action in [Failover, Buffer, Rotate, Move] {
+        for stage in Stage::ALL {
+            let pitr_cases: &[bool] = match (stage, action) {
+                (Resume, Buffer) => &[],
+                (Protect, Move) | (Resume | Cleanup, _) => &[false],
+                (Protect | Failback, _) => &[true, false],
+            };
+            states.extend(pitr_cases.iter().map(|&is_pitr_paused| IncidentState { action, stage, is_pitr_paused }));
+        }
+    }
+
+    states
+}
+
+pub(crate) fn describe_state(state: IncidentState) -> String {
+    let pitr = if state.is_pitr_paused { ", point-in-time recovery paused" } else { "" };
+    format!("{} at stage {}{pitr}", state.action.word(), state.stage.word())
+}
+
+#[test]
+fn transition_table() {
+    let mut table = format!("  {:<27}{:<22}UNDO\n", "ROLLOUT", "NEXT STEP");
+    for state in reachable_states() {
+        writeln!(table, "\n{}", describe_state(state)).unwrap();
+        for rollout in ROLLOUTS {
+            let next = format!("{:?}", next_step(state, rollout));
+            let undo = undo(state, rollout);
+            writeln!(table, "  {:<27}{next:<22}{undo:?}", format!("{rollout:?}")).unwrap();
+        }
+    }
+
+    insta::assert_snapshot!(table);
+}
+
+#[test]
+fn no_stage_is_proposed_without_a_successful_backup() {
+    for state in reachable_states() {
+        let step = next_step(state, Rollout::Merged(BackupEvidence::Unknown));
+        assert!(!matches!(step, NextStep::Propose(_) | NextStep::AwaitOriginalStorage), "{state:?}");
+    }
+}
+
+#[test]
+fn cleanup_waits_for_point_in_time_recovery() {
+    for state in reachable_states().into_iter().filter(|state| state.is_pitr_paused) {
+        for rollout in ROLLOUTS {
+            assert_ne!(next_step(state, rollout), NextStep::Propose(Cleanup), "{state:?}");
+        }
+    }
+}
+
+#[test]
+fn only_a_cleanup_is_undone_by_a_revert() {
+    for state in reachable_states() {
+        assert_eq!(undo(state, VERIFIED) == Undo::Revert, state.stage == Cleanup, "{state:?}");
+    }
+}
+
+#[test]
+fn no_step_leads_to_an_earlier_stage() {
+    for state in reachable_states() {
+        for rollout in ROLLOUTS {
+            if let NextStep::Propose(stage) = next_step(state, rollout) {
+                assert!(stage.has_reached(state.stage), "{state:?}");
+            }
+        }
+    }
+}

@@ -1,0 +1,153 @@
+//! The closing sections of a pull request: how to verify the change and how to undo it.
+//!
+//! [`crate::lifecycle`] decides both. This module only puts its results into words.
+
+use crate::lifecycle::{self, BackupEvidence, FailbackCondition, IncidentState, NextStep, Rollout, Undo};
+use crate::model::incident::Stage;
+use crate::report::escape::escaped;
+use crate::report::{PlanReport, markdown};
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+
+/// The most `verify` commands that are listed for clusters in the same state.
+const MAX_VERIFY_COMMANDS: usize = 5;
+const VERIFIED: Rollout = Rollout::Merged(BackupEvidence::OnCurrentStorage);
+
+/// The input for the closing sections of a pull request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FollowUp {
+    /// The command that prints the whole plan again.
+    pub plan_command: SuggestedCommand,
+    /// The `--base` of this run, which later commands need too.
+    pub base: Option<String>,
+    pub clusters: Vec<ClusterFollowUp>,
+}
+
+/// A cluster after the merge.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ClusterFollowUp {
+    pub state: IncidentState,
+    /// `None` if the stage has nothing to verify.
+    pub verify_command: Option<SuggestedCommand>,
+}
+
+impl FollowUp {
+    pub(super) fn to_markdown(&self, report: &PlanReport) -> String {
+        let mut blocks = vec!["\nPrint the whole plan:".to_owned(), code_block(&[&self.plan_command])];
+
+        // The clusters share the action and the stage. They differ only in whether they use point-in-time recovery.
+        let (paused, others): (Vec<_>, Vec<_>) = self.clusters.iter().partition(|cluster| cluster.state.is_pitr_paused);
+        blocks.push("### How to verify".to_owned());
+        blocks.extend(describe_verification(&paused));
+        blocks.extend(describe_verification(&others));
+
+        blocks.push("### How to go back".to_owned());
+        if let Some(cluster) = self.clusters.first() {
+            for rollout in [Rollout::Proposed, VERIFIED] {
+                let undo = lifecycle::undo(cluster.state, rollout);
+                blocks.push(describe_undo(undo).to_owned());
+                blocks.extend(self.undo_command(undo, report).map(|command| code_block(&[&command])));
+            }
+        }
+
+        blocks.join("\n\n") + "\n"
+    }
+
+    fn undo_command(&self, undo: Undo, report: &PlanReport) -> Option<SuggestedCommand> {
+        let incident = &report.incident;
+        let failback = Arguments::new().flag("--incident", incident).flag("--stage", Stage::Failback.word());
+
+        let command = match undo {
+            Undo::Withdraw => {
+                SuggestedCommand::leeward(Subcommand::Withdraw).operand(incident).flag("--stage", report.stage.word())
+            }
+            Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
+                .append(&failback)
+                .flag("--context", placeholder("NAME"))
+                .switch("--pr"),
+            Undo::NewIncident => SuggestedCommand::leeward(Subcommand::Plan)
+                .flag("--action", report.action.word())
+                .flag("--storage", &report.storage),
+            Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => return None,
+        };
+
+        Some(command.optional_flag("--base", self.base.as_ref()))
+    }
+}
+
+/// Returns the Markdown blocks for clusters that are in the same state.
+fn describe_verification(clusters: &[&ClusterFollowUp]) -> Vec<String> {
+    let Some(first) = clusters.first() else { return Vec::new() };
+    let commands: Vec<_> = clusters.iter().filter_map(|cluster| cluster.verify_command.as_ref()).collect();
+    let (listed, omitted) = commands.split_at(commands.len().min(MAX_VERIFY_COMMANDS));
+
+    let mut blocks = Vec::new();
+    if !listed.is_empty() {
+        blocks.push("After the merge, check that the change is applied and that a backup succeeds:".to_owned());
+        blocks.push(code_block(listed));
+    }
+    if !omitted.is_empty() {
+        blocks.push(format!("`leeward status` prints this command for {} more.", omitted.len()));
+    }
+
+    blocks.extend(describe_next_stage(first.state).map(str::to_owned));
+    blocks
+}
+
+fn describe_next_stage(state: IncidentState) -> Option<&'static str> {
+    let sentence = match (lifecycle::next_step(state, VERIFIED), state.is_pitr_paused) {
+        (NextStep::Propose(Stage::Resume), true) => {
+            "Point-in-time recovery stays off until then. Stage `resume` turns it on again."
+        }
+        (NextStep::Propose(Stage::Resume), false) => {
+            "Stage `resume` then moves the backups. Until it is merged, they go to the current storage."
+        }
+        (NextStep::Propose(Stage::Failback), _) => {
+            "Point-in-time recovery stays off until then. A second `failback` turns it on again."
+        }
+        (NextStep::Propose(Stage::Cleanup), _) => "Stage `cleanup` then removes the overlay and ends the incident.",
+        (NextStep::AwaitOriginalStorage, true) => {
+            "Point-in-time recovery stays off while backups go to volumes. Fail over to another S3 storage, \
+             or use stage `failback` once the original storage works again."
+        }
+        (NextStep::AwaitOriginalStorage, false) => {
+            "Once the original storage works again, stage `failback` brings the backups back."
+        }
+        (NextStep::Done, _) => {
+            "Backups keep going to the same storage, so no new backup is needed. The incident ends with this merge."
+        }
+        _ => return None,
+    };
+
+    Some(sentence)
+}
+
+fn describe_undo(undo: Undo) -> &'static str {
+    match undo {
+        Undo::Withdraw => "Before the merge, withdraw this proposal:",
+        Undo::Failback(FailbackCondition::BackupOnOriginalStorage) => {
+            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
+             recovery. Fail back instead, once a backup has succeeded on the original storage:"
+        }
+        Undo::Failback(FailbackCondition::OldKeysWork) => {
+            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
+             recovery. Make sure that the old keys work, then fail back:"
+        }
+        Undo::Failback(FailbackCondition::Unconditional) => {
+            "After the merge, fail back. Unlike a revert, this keeps the new storage while a Backup needs it:"
+        }
+        Undo::NewIncident => {
+            "After the merge, **do not revert it**: a revert is not checked, and can stop backups or point-in-time \
+             recovery. Plan a new incident instead:"
+        }
+        Undo::Revert => {
+            "After the merge, you can revert it. That restores the files and does not change where backups go."
+        }
+        Undo::LaterIncidentFirst => "Undo the later incident first.",
+        Undo::Nothing => "There is nothing to undo.",
+    }
+}
+
+fn code_block(commands: &[&SuggestedCommand]) -> String {
+    let lines: Vec<String> = commands.iter().map(|command| escaped(&command.to_string())).collect();
+    markdown::fenced("sh", &lines.join("\n")).trim_end().to_owned()
+}

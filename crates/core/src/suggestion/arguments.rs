@@ -1,0 +1,168 @@
+//! The flags and operands of a suggested command.
+
+use std::fmt;
+
+use super::quoted;
+
+/// The unquoted value of a flag or an operand. Anything that implements `Display` converts into it.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ArgumentValue {
+    text: String,
+    is_placeholder: bool,
+}
+
+/// Returns a value that the user has to fill in, such as `NAME` or `https://HOST:PORT`.
+pub fn placeholder(text: impl Into<String>) -> ArgumentValue {
+    ArgumentValue { text: text.into(), is_placeholder: true }
+}
+
+impl ArgumentValue {
+    /// Returns `value` if it is known, and otherwise the placeholder `name`.
+    pub fn known_or(value: Option<impl Into<Self>>, name: &str) -> Self {
+        value.map_or_else(|| placeholder(name), Into::into)
+    }
+
+    pub(super) fn text_mut(&mut self) -> &mut String {
+        &mut self.text
+    }
+
+    pub(super) fn redact(&mut self, redact: &dyn Fn(&str) -> String) {
+        let redacted = redact(&self.text);
+        if redacted != self.text {
+            *self = placeholder(redacted);
+        }
+    }
+}
+
+impl<T: fmt::Display> From<T> for ArgumentValue {
+    fn from(value: T) -> Self {
+        Self { text: value.to_string(), is_placeholder: false }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Argument {
+    Switch(String),
+    Flag(String, ArgumentValue),
+    Operand(ArgumentValue),
+}
+
+impl Argument {
+    fn flag_name(&self) -> Option<&str> {
+        match self {
+            Self::Switch(name) | Self::Flag(name, _) => Some(name),
+            Self::Operand(_) => None,
+        }
+    }
+
+    fn value(&self) -> Option<&ArgumentValue> {
+        match self {
+            Self::Flag(_, value) | Self::Operand(value) => Some(value),
+            Self::Switch(_) => None,
+        }
+    }
+}
+
+/// An ordered list of flags and operands. Flag names include their dashes.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[must_use]
+pub struct Arguments(Vec<Argument>);
+
+impl Arguments {
+    pub fn new() -> Self {
+        Self::default()
+    }
+
+    pub fn flag(mut self, name: &str, value: impl Into<ArgumentValue>) -> Self {
+        self.0.push(Argument::Flag(name.to_owned(), value.into()));
+        self
+    }
+
+    /// Adds the flag if it has a value.
+    pub fn optional_flag(self, name: &str, value: Option<impl Into<ArgumentValue>>) -> Self {
+        match value {
+            Some(value) => self.flag(name, value),
+            None => self,
+        }
+    }
+
+    /// Adds a flag that takes no value.
+    pub fn switch(mut self, name: &str) -> Self {
+        self.0.push(Argument::Switch(name.to_owned()));
+        self
+    }
+
+    pub fn switch_if(self, name: &str, is_set: bool) -> Self {
+        if is_set { self.switch(name) } else { self }
+    }
+
+    pub fn operand(mut self, value: impl Into<ArgumentValue>) -> Self {
+        self.0.push(Argument::Operand(value.into()));
+        self
+    }
+
+    pub fn append(mut self, other: &Self) -> Self {
+        self.0.extend_from_slice(&other.0);
+        self
+    }
+
+    /// Removes the flags with these names, together with their values.
+    pub fn without(mut self, names: &[&str]) -> Self {
+        self.0.retain(|argument| argument.flag_name().is_none_or(|name| !names.contains(&name)));
+        self
+    }
+
+    pub fn flag_names(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().filter_map(Argument::flag_name)
+    }
+
+    pub fn has_flag(&self, name: &str) -> bool {
+        self.flag_names().any(|flag| flag == name)
+    }
+
+    /// Returns the arguments as a program receives them, without quotes.
+    pub(super) fn words(&self) -> Vec<String> {
+        let mut words = Vec::new();
+        for argument in &self.0 {
+            match argument {
+                Argument::Switch(name) => words.push(name.clone()),
+                Argument::Operand(value) => words.push(value.text.clone()),
+                // A separate word that starts with a dash would be read as another flag.
+                Argument::Flag(name, value) if value.text.starts_with('-') && value.text != "-" => {
+                    words.push(format!("{name}={}", value.text));
+                }
+                Argument::Flag(name, value) => words.extend([name.clone(), value.text.clone()]),
+            }
+        }
+
+        words
+    }
+
+    pub(super) fn placeholders(&self) -> impl Iterator<Item = String> {
+        let values = self.0.iter().filter_map(Argument::value);
+        values.filter(|value| value.is_placeholder).map(|value| value.text.clone())
+    }
+
+    /// Applies `redact` to each value. A value that changes becomes a placeholder.
+    pub fn redact(&mut self, redact: &dyn Fn(&str) -> String) {
+        self.values_mut().for_each(|value| value.redact(redact));
+    }
+
+    pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut ArgumentValue> {
+        self.0.iter_mut().filter_map(|argument| match argument {
+            Argument::Flag(_, value) | Argument::Operand(value) => Some(value),
+            Argument::Switch(_) => None,
+        })
+    }
+}
+
+impl fmt::Display for Arguments {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&shell_line(&self.words()))
+    }
+}
+
+pub(super) fn shell_line(words: &[String]) -> String {
+    let words: Vec<String> = words.iter().map(|word| quoted(word)).collect();
+    words.join(" ")
+}

@@ -1,0 +1,206 @@
+//! A command that leeward suggests, and its rendering as a shell line.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+
+use super::arguments::shell_line;
+use super::{ArgumentValue, Arguments};
+
+/// A subcommand of leeward that can be suggested.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Subcommand {
+    Backups,
+    Build,
+    Demo,
+    Diagnose,
+    Key,
+    Plan,
+    Preview,
+    Propose,
+    Status,
+    Verify,
+    Withdraw,
+}
+
+impl Subcommand {
+    pub const ALL: [Self; 11] = [
+        Self::Backups,
+        Self::Build,
+        Self::Demo,
+        Self::Diagnose,
+        Self::Key,
+        Self::Plan,
+        Self::Preview,
+        Self::Propose,
+        Self::Status,
+        Self::Verify,
+        Self::Withdraw,
+    ];
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Backups => "backups",
+            Self::Build => "build",
+            Self::Demo => "demo",
+            Self::Diagnose => "diagnose",
+            Self::Key => "key",
+            Self::Plan => "plan",
+            Self::Preview => "preview",
+            Self::Propose => "propose",
+            Self::Status => "status",
+            Self::Verify => "verify",
+            Self::Withdraw => "withdraw",
+        }
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Program {
+    Leeward(Subcommand),
+    Git { subcommand: &'static str, repo: Option<PathBuf> },
+    Kubectl { subcommand: &'static str },
+    Other(&'static str),
+}
+
+/// A command for the user to run. `Display` quotes it for a POSIX shell.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+#[must_use]
+pub struct SuggestedCommand {
+    pub(super) program: Program,
+    pub(super) arguments: Arguments,
+    input: Option<Box<Self>>,
+}
+
+impl SuggestedCommand {
+    fn new(program: Program) -> Self {
+        Self { program, arguments: Arguments::new(), input: None }
+    }
+
+    pub fn leeward(subcommand: Subcommand) -> Self {
+        Self::new(Program::Leeward(subcommand))
+    }
+
+    /// Returns a `git` command that has to run in the user's repository.
+    pub fn git(subcommand: &'static str) -> Self {
+        Self::new(Program::Git { subcommand, repo: None })
+    }
+
+    pub fn kubectl(subcommand: &'static str) -> Self {
+        Self::new(Program::Kubectl { subcommand })
+    }
+
+    /// Returns a command that can run in any directory and whose effects are unknown.
+    pub fn program(name: &'static str) -> Self {
+        Self::new(Program::Other(name))
+    }
+
+    pub fn flag(mut self, name: &str, value: impl Into<ArgumentValue>) -> Self {
+        self.arguments = self.arguments.flag(name, value);
+        self
+    }
+
+    /// Adds the flag if it has a value.
+    pub fn optional_flag(mut self, name: &str, value: Option<impl Into<ArgumentValue>>) -> Self {
+        self.arguments = self.arguments.optional_flag(name, value);
+        self
+    }
+
+    /// Adds a flag that takes no value.
+    pub fn switch(self, name: &str) -> Self {
+        self.switch_if(name, true)
+    }
+
+    pub fn switch_if(mut self, name: &str, is_set: bool) -> Self {
+        self.arguments = self.arguments.switch_if(name, is_set);
+        self
+    }
+
+    pub fn operand(mut self, value: impl Into<ArgumentValue>) -> Self {
+        self.arguments = self.arguments.operand(value);
+        self
+    }
+
+    pub fn append(mut self, arguments: &Arguments) -> Self {
+        self.arguments = self.arguments.append(arguments);
+        self
+    }
+
+    /// Makes the command read the output of `input` from stdin.
+    pub fn piped_from(mut self, input: Self) -> Self {
+        self.input = Some(Box::new(input));
+        self
+    }
+
+    /// Points a `leeward` or `git` command at a repository and a base revision, unless it already names them.
+    pub fn in_repository(mut self, path: &Path, base: Option<&str>) -> Self {
+        let path = (path != Path::new(".")).then_some(path);
+
+        match &mut self.program {
+            Program::Leeward(_) => {
+                if !self.arguments.has_flag("--repo") {
+                    self = self.optional_flag("--repo", path.map(Path::display));
+                }
+                if !self.arguments.has_flag("--base") {
+                    self = self.optional_flag("--base", base);
+                }
+            }
+            Program::Git { repo: repo @ None, .. } => *repo = path.map(Path::to_owned),
+            Program::Git { .. } | Program::Kubectl { .. } | Program::Other(_) => {}
+        }
+
+        self
+    }
+
+    /// Returns whether the command cannot work without the user's repository.
+    pub(super) fn requires_repository(&self) -> bool {
+        use Subcommand::{Key, Plan, Preview, Propose, Status, Verify, Withdraw};
+
+        matches!(
+            self.program,
+            Program::Git { .. } | Program::Leeward(Key | Plan | Preview | Propose | Status | Verify | Withdraw)
+        )
+    }
+
+    /// Returns the program and its arguments, for running the command without a shell.
+    pub fn args(&self) -> Vec<String> {
+        let mut args: Vec<String> = match &self.program {
+            Program::Leeward(subcommand) => vec!["leeward".into(), subcommand.name().into()],
+            Program::Git { subcommand, repo: None } => vec!["git".into(), (*subcommand).into()],
+            Program::Git { subcommand, repo: Some(repo) } => {
+                vec!["git".into(), "-C".into(), repo.display().to_string(), (*subcommand).into()]
+            }
+            Program::Kubectl { subcommand } => vec!["kubectl".into(), (*subcommand).into()],
+            Program::Other(name) => vec![(*name).into()],
+        };
+
+        args.extend(self.arguments.words());
+        args
+    }
+
+    /// Returns the command whose output this one reads from stdin.
+    pub fn input(&self) -> Option<&Self> {
+        self.input.as_deref()
+    }
+
+    /// Returns the values that the user has to fill in, including those of the input command.
+    pub fn placeholders(&self) -> Vec<String> {
+        let mut placeholders = self.input().map(Self::placeholders).unwrap_or_default();
+        placeholders.extend(self.arguments.placeholders());
+        placeholders
+    }
+
+    pub(super) fn values_mut(&mut self) -> Vec<&mut ArgumentValue> {
+        let input_values = self.input.iter_mut().flat_map(|input| input.values_mut());
+        input_values.chain(self.arguments.values_mut()).collect()
+    }
+}
+
+impl fmt::Display for SuggestedCommand {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(input) = &self.input {
+            write!(formatter, "{input} | ")?;
+        }
+
+        formatter.write_str(&shell_line(&self.args()))
+    }
+}

@@ -1,0 +1,96 @@
+//! The side effects of suggested commands. Pipelines use them to decide whether a command needs approval.
+
+use std::collections::BTreeSet;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::command::Program;
+use super::{Subcommand, SuggestedCommand};
+
+/// Something that a command can modify.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Writes {
+    /// Files or folders that its flags name.
+    Files,
+    /// The local Git repository: a branch of leeward, or fetched commits.
+    Repository,
+    /// A branch of the remote.
+    Remote,
+    /// A pull request or its comments.
+    PullRequest,
+    /// Objects in the Kubernetes cluster.
+    Cluster,
+    /// Objects or access keys in the backup storage.
+    Storage,
+}
+
+use Writes::{Cluster, Files, PullRequest, Remote, Repository, Storage};
+
+/// Returns the effects that a subcommand has with any flags.
+fn unconditional_writes(subcommand: Subcommand) -> &'static [Writes] {
+    match subcommand {
+        Subcommand::Demo => &[Files],
+        Subcommand::Key => &[Files, Storage],
+        Subcommand::Propose => &[Repository],
+        Subcommand::Withdraw => &[Repository, Remote, PullRequest],
+        Subcommand::Backups
+        | Subcommand::Build
+        | Subcommand::Diagnose
+        | Subcommand::Plan
+        | Subcommand::Preview
+        | Subcommand::Status
+        | Subcommand::Verify => &[],
+    }
+}
+
+/// Returns the flags that add effects to a subcommand.
+pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'static [Writes])] {
+    match subcommand {
+        Subcommand::Diagnose => &[("--save", &[Files]), ("--write-probe", &[Storage]), ("--as-target", &[Storage])],
+        Subcommand::Plan => &[("--out", &[Files])],
+        Subcommand::Preview => &[("--comment", &[PullRequest])],
+        Subcommand::Propose => &[("--push", &[Remote]), ("--push-to", &[Remote]), ("--pr", &[Remote, PullRequest])],
+        Subcommand::Verify => &[
+            ("--verdict-out", &[Files]),
+            ("--restore-manifest", &[Files]),
+            ("--fetch", &[Repository]),
+            ("--comment", &[PullRequest]),
+            ("--reconcile", &[Cluster]),
+            ("--test-backup", &[Cluster, Storage]),
+        ],
+        Subcommand::Backups
+        | Subcommand::Build
+        | Subcommand::Demo
+        | Subcommand::Key
+        | Subcommand::Status
+        | Subcommand::Withdraw => &[],
+    }
+}
+
+impl SuggestedCommand {
+    /// Returns everything that the command can modify, or `None` if its effects are unknown.
+    pub fn writes(&self) -> Option<BTreeSet<Writes>> {
+        let mut writes = match self.input() {
+            Some(input) => input.writes()?,
+            None => BTreeSet::new(),
+        };
+
+        match self.program {
+            Program::Leeward(subcommand) => {
+                writes.extend(unconditional_writes(subcommand));
+                for (flag, effects) in writing_flags(subcommand) {
+                    if self.arguments.has_flag(flag) {
+                        writes.extend(*effects);
+                    }
+                }
+            }
+            Program::Git { subcommand: "push", .. } => writes.extend([Remote]),
+            Program::Git { subcommand: "log" | "show", .. } | Program::Kubectl { subcommand: "get" | "logs" } => {}
+            Program::Git { .. } | Program::Kubectl { .. } | Program::Other(_) => return None,
+        }
+
+        Some(writes)
+    }
+}

@@ -1,0 +1,19 @@
+//! Commands, flags and advice that leeward suggests to the user.
+//!
+//! A suggestion stays a value until it is printed, so callers can add flags to it and JSON reports can list its
+//! arguments and effects without parsing text.
+
+mod arguments;
+mod command;
+mod effects;
+mod hint;
+mod legacy;
+mod quote;
+#[cfg(test)]
+mod tests;
+
+pub use arguments::{ArgumentValue, Arguments, placeholder};
+pub use command::{Subcommand, SuggestedCommand};
+pub use effects::{Writes, writing_flags};
+pub use hint::Hint;
+pub use quote::quoted;

@@ -1,0 +1,46 @@
+//! Repeats the flags of the current run in a suggested command.
+
+use std::sync::LazyLock;
+
+use clap::CommandFactory as _;
+use serde::Serialize;
+use serde_json::Value;
+
+use super::Cli;
+use crate::redact;
+use crate::suggestion::{Arguments, Subcommand, placeholder};
+
+/// Building the definition of the command line takes longer than most of a run, so it is done once.
+static DEFINITION: LazyLock<clap::Command> = LazyLock::new(Cli::command);
+
+/// Returns the flags in `args` that `subcommand` also accepts, without default values and with secrets redacted.
+///
+/// `args` is a struct of parsed flags. Its serialized field names have to match clap's argument ids.
+pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments {
+    // Serializing fails for a path that is not UTF-8. A placeholder shows that flags are missing.
+    let Ok(fields) = serde_json::to_value(args) else { return Arguments::new().operand(placeholder("...")) };
+    let accepted = DEFINITION.find_subcommand(subcommand.name()).into_iter().flat_map(clap::Command::get_arguments);
+
+    let mut flags = Arguments::new();
+    for definition in accepted {
+        let name = format!("--{}", definition.get_long().unwrap_or_default());
+        let values = match &fields[definition.get_id().as_str()] {
+            Value::Array(values) => values.as_slice(),
+            value => std::slice::from_ref(value),
+        };
+
+        for value in values {
+            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+            let is_default = definition.get_default_values().iter().any(|default| *default == *text);
+            flags = match value {
+                Value::Null => flags,
+                Value::Bool(is_set) => flags.switch_if(&name, *is_set),
+                _ if is_default => flags,
+                _ => flags.flag(&name, text),
+            };
+        }
+    }
+
+    flags.redact(&redact::text);
+    flags
+}
