@@ -24,6 +24,8 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
+use crate::kubernetes::Access;
+
 pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
 pub use diagnose::{AccessArgs, DiagnoseArgs, EvidenceArgs, SubjectArgs};
@@ -193,6 +195,10 @@ pub struct ClusterArgs {
 }
 
 impl ClusterArgs {
+    pub fn to_access(&self, timeout: std::time::Duration) -> Access {
+        Access::named(self.context.as_ref(), self.kubeconfig.as_ref(), timeout)
+    }
+
     /// Returns these flags for a suggested command.
     pub fn to_flags(&self) -> crate::suggestion::Arguments {
         crate::suggestion::Arguments::new()

@@ -43,7 +43,7 @@ fn main() -> ExitCode {
         console.note(&report::escaped(note));
     }
     if let Some(error) = &failure {
-        let causes = commands::causes(error);
+        let causes = leeward::workflow::errors::causes(error);
         let hint = hint_of(error).and_then(|hint| commands::typed_hint(&cli.verb, hint)).map(|hint| hint.to_string());
         if cli.format == Format::Json && text.is_empty() {
             let answer = report::failure(kind_of(error), &causes[0], &causes[1..], hint.as_deref());

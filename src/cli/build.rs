@@ -6,6 +6,8 @@ use clap::{Args, ValueEnum};
 use serde::Serialize;
 
 use crate::builder::Choice;
+use crate::kustomize::restrict::Restrictor;
+use crate::workflow::BuildOptions;
 
 /// Arguments of `build`.
 #[derive(Debug, Args)]
@@ -45,4 +47,19 @@ pub enum LoadRestrictor {
     RootOnly,
     /// Files anywhere in the repository
     None,
+}
+
+impl BuilderArgs {
+    pub fn to_options(&self) -> BuildOptions {
+        BuildOptions { choice: self.builder, timeout: std::time::Duration::from_secs(self.timeout) }
+    }
+}
+
+impl From<LoadRestrictor> for Restrictor {
+    fn from(flag: LoadRestrictor) -> Self {
+        match flag {
+            LoadRestrictor::RootOnly => Self::RootOnly,
+            LoadRestrictor::None => Self::None,
+        }
+    }
 }

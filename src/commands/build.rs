@@ -6,13 +6,13 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::Answer;
-use super::builder::{builder, restrictor};
 use crate::builder::{Extent, Folder};
 use crate::cli::BuildArgs;
 use crate::failure::{Failure, hint_of, kind_of, refused};
 use crate::git::Repository;
 use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
+use crate::workflow::roots::{builder, restrictor};
 
 /// Runs the verb.
 pub(super) fn run(args: &BuildArgs) -> anyhow::Result<Answer> {

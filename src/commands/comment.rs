@@ -6,11 +6,11 @@ use anyhow::Context as _;
 
 use super::Answer;
 use super::outputs::StepOutputs;
-use super::reach::{bare, connect, project};
 use crate::cli::CommentArgs;
 use crate::failure::outside;
 use crate::forge::{Environment, Forge, Marker};
 use crate::git::{Remote, Repository};
+use crate::workflow::forges::{bare, connect, project};
 
 /// What is kept, and where.
 pub(super) struct Comments<'a> {

@@ -10,7 +10,6 @@ use clap::{Command, CommandFactory as _};
 use clap_complete::env::{CompleteEnv, Shells};
 use clap_complete::{ArgValueCandidates, CompletionCandidate, Shell};
 
-use super::builder::{builder, clusters_of};
 use crate::builder::Choice;
 use crate::cli::{BuilderArgs, Cli};
 use crate::discovery;
@@ -18,6 +17,7 @@ use crate::git::{Repository, Tree};
 use crate::model::cluster::Cluster;
 use crate::model::shell::quoted;
 use crate::workflow::recovery::config_in;
+use crate::workflow::roots::{builder, clusters_of};
 
 /// The variable by which the script asks.
 const VARIABLE: &str = "LEEWARD_COMPLETE";

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
-use super::files::check_unused;
 use super::{Answer, SCREEN_END, run as run_command};
 use crate::cli::{Cli, DemoArgs};
 use crate::git::Repository;
 use crate::model::shell::quoted;
 use crate::report::{Report as _, verdict_read};
+use crate::workflow::files::check_unused;
 
 /// Returns files of a folder with their texts.
 macro_rules! files {

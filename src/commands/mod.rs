@@ -3,28 +3,20 @@
 
 mod backups;
 mod build;
-mod builder;
 mod comment;
 mod complete;
 mod demo;
 mod diagnose;
-mod files;
 mod key;
-mod known;
-mod live_cluster;
 mod merge_preview;
 mod next;
-mod objects;
 mod outputs;
 mod page;
 mod plan;
 mod preview;
 mod propose;
-mod reach;
 mod recovery;
-mod reverted;
 mod status;
-mod subject;
 mod verify;
 mod withdraw;
 
@@ -74,7 +66,7 @@ impl Answer {
 
     /// Says that something that was asked for beside the answer did not come about.
     fn missed(&mut self, error: &anyhow::Error) {
-        let missed = reach::outside(error);
+        let missed = crate::workflow::errors::outside(error);
         self.code = self.code.max(missed.kind.exit_code());
         self.failure.get_or_insert(missed);
     }
@@ -130,15 +122,4 @@ pub fn typed_hint(verb: &Verb, hint: &Hint) -> Option<Hint> {
     }
     let (repo, base) = verb.place();
     Some(hint.clone().in_repository(repo, base))
-}
-
-/// Returns what failed and why, outermost first, without repeating a cause that the line above already says.
-pub fn causes(error: &anyhow::Error) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for cause in error.chain().map(ToString::to_string) {
-        if lines.last().is_none_or(|above| !above.contains(&cause)) {
-            lines.push(crate::redact::text(&cause));
-        }
-    }
-    lines
 }

@@ -7,11 +7,12 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::{Answer, causes};
+use super::Answer;
 use crate::cli::PipelineArgs;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
 use crate::report;
+use crate::workflow::errors::causes;
 
 /// What a run came to, for a pipeline.
 #[derive(Debug, Clone, Default)]

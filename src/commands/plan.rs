@@ -6,14 +6,14 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 
 use super::Answer;
-use super::files::check_unused;
 use super::next::Command;
-use super::reach::is_on_forge;
 use super::recovery::{after, answer, plan_line, request};
 use crate::cli::{Format, PlanArgs, RecoveryArgs};
 use crate::git::Repository;
 use crate::model::finding::Finding;
 use crate::model::shell::quoted;
+use crate::workflow::files::check_unused;
+use crate::workflow::forges::is_on_forge;
 use crate::workflow::recovery::{DirectOptions, Proven, RecoveryRequest, recover, summary, uncommitted_config};
 
 /// Runs the verb.

@@ -5,10 +5,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 
 use super::Answer;
-use super::builder::{builder, restrictor};
-use super::files::text;
 use super::next::Command;
-use super::reach::access;
 use crate::cli::{Activation, Format, RecoveryArgs, TargetArgs};
 use crate::failure::Failure;
 use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
@@ -23,7 +20,10 @@ use crate::redact;
 use crate::render::overlay::ActivationMethod::{Append, Component};
 use crate::report::{ClusterFollowUp, FollowUp, PlanReport, RefusalLine, verdict_read};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::workflow::files::text;
+use crate::workflow::forges::access;
 use crate::workflow::recovery::{Diagnosis, Recovery, RecoveryRequest, refusal};
+use crate::workflow::roots::{builder, restrictor};
 
 /// The largest diagnosis or verdict that is read.
 const SIZE_MAX: u64 = 4 << 20;

@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use super::Answer;
 use super::next::Command;
-use super::reach::{bare, connect, outside, project, pull_line};
 use crate::cli::{Format, WithdrawArgs};
 use crate::failure::refused;
 use crate::forge::{Did, Kept, Marker, State};
@@ -16,6 +15,7 @@ use crate::model::git_address::GitAddress;
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::report::{RemoteLine, Removal, WithdrawalReport};
+use crate::workflow::forges::{bare, connect, outside, project, pull_line};
 use crate::workflow::recovery::branches_of;
 use stages::{Stages, proposed};
 

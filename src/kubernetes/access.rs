@@ -16,6 +16,7 @@ use super::kubeconfig::{self, Chosen, Used};
 use super::wire::Wire;
 use super::{fault, proxy};
 use crate::failure::{outside, refused};
+use crate::suggestion::Arguments;
 
 /// The longest wait for a connection.
 const CONNECT: Duration = Duration::from_secs(10);
@@ -51,6 +52,19 @@ impl Access {
     pub fn named(context: Option<&String>, kubeconfig: Option<&PathBuf>, deadline: Duration) -> Self {
         let request_timeout = deadline.min(Self::default().request_timeout);
         Self { context: context.cloned(), kubeconfig: kubeconfig.cloned(), deadline, request_timeout }
+    }
+
+    /// Returns `--context` and `--kubeconfig` for a suggested command.
+    pub fn to_flags(&self) -> Arguments {
+        Arguments::new()
+            .optional_flag("--context", self.context.as_ref())
+            .optional_flag("--kubeconfig", self.kubeconfig.as_ref().map(|path| path.display()))
+    }
+
+    /// Like [`Self::to_flags`], but a cluster's context from `leeward.yaml` replaces an explicit `--context`.
+    pub fn to_flags_for(&self, configured_context: Option<&str>) -> Arguments {
+        let context = self.context.as_deref().map(|flag| configured_context.unwrap_or(flag).to_owned());
+        Self { context, ..self.clone() }.to_flags()
     }
 
     /// Returns the current context of the kubeconfig, if there is a usable one. Contacts no server.

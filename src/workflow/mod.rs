@@ -1,5 +1,17 @@
 //! The work behind the commands. A workflow takes a request, reads Git, Kubernetes and S3 through the adapters, lets
 //! `leeward_core` decide, and returns a report. Workflows know no command-line types and can call each other.
 
+pub(crate) mod cluster_lookup;
+pub(crate) mod declared_clusters;
+pub mod errors;
+pub(crate) mod files;
+pub(crate) mod forges;
+pub(crate) mod live_cluster;
+mod options;
 pub mod recovery;
+pub(crate) mod reverted;
+pub(crate) mod roots;
 pub mod sites;
+pub(crate) mod stored_objects;
+
+pub use options::{BuildOptions, RepositoryOptions};

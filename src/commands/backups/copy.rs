@@ -4,7 +4,6 @@
 use super::target;
 use crate::backups::HeldBackup;
 use crate::cli::BackupsArgs;
-use crate::commands::live_cluster::LiveCluster;
 use crate::failure::refused;
 use crate::model::backup::{Backup, Storage};
 use crate::model::name::object_name;
@@ -13,6 +12,7 @@ use crate::model::target::{SecretKey, prefix};
 use crate::render::copy::{BackupCopy, BinlogCopy, Copies, Destinations, Remote, Source, pitr, restore};
 use crate::s3::{Place, Style, Trust, Unasked};
 use crate::verify::Destination;
+use crate::workflow::live_cluster::LiveCluster;
 
 /// What is copied, in the making.
 struct Copying<'a> {

@@ -10,11 +10,7 @@ use std::time::Duration;
 use jiff::Timestamp;
 
 use super::Answer;
-use super::live_cluster::{LiveCluster, Selector};
 use super::next::Command;
-use super::objects::{Lister, count};
-use super::reach::access;
-use super::subject;
 use crate::backups::{HeldBackup, held};
 use crate::cli::{BackupsArgs, Format};
 use crate::failure::{Failure, outside, refused};
@@ -25,13 +21,21 @@ use crate::model::shell::quoted;
 use crate::model::version::Version;
 use crate::report::{BackupsReport, HeldLine, StorageLine};
 use crate::verify::Destination;
+use crate::workflow::cluster_lookup as subject;
+use crate::workflow::forges::access;
+use crate::workflow::live_cluster::{LiveCluster, Selector};
+use crate::workflow::stored_objects::{Lister, count};
 
 /// How long the API server has for all answers.
 const DEADLINE: Duration = Duration::from_mins(1);
 
 /// Runs the verb.
 pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
-    super::reach::require_configured_context(args.flag_without_context.as_deref(), &args.repo, args.base.as_deref())?;
+    crate::workflow::forges::require_configured_context(
+        args.flag_without_context.as_deref(),
+        &args.repo,
+        args.base.as_deref(),
+    )?;
 
     let selector = Selector {
         repo: &args.repo,

@@ -2,7 +2,6 @@
 //! cluster would get.
 
 use crate::cli::BackupsArgs;
-use crate::commands::live_cluster::LiveCluster;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
 use crate::model::backup::{Backup, Storage};
@@ -11,6 +10,7 @@ use crate::model::name::nearest;
 use crate::model::shell::quoted;
 use crate::model::target::Target;
 use crate::model::target_entry::WrittenAs;
+use crate::workflow::live_cluster::LiveCluster;
 use crate::workflow::recovery::config_in;
 
 /// Returns the storage that `--copy-to` names.

@@ -9,10 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::input::Input;
 use crate::cli::SubjectArgs;
-use crate::commands::files::{check_unused, read};
 use crate::diagnose::{Snapshot, Spoken};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
+use crate::workflow::files::{check_unused, read};
 
 /// The file that says what the folder holds.
 const INDEX: &str = "evidence.json";

@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 use super::Gathered;
 use super::live;
 use crate::cli::{DiagnoseArgs, SubjectArgs};
-use crate::commands::known::{Git, Known};
 use crate::diagnose::Diagnosis;
 use crate::model::backup::Storage;
+use crate::workflow::declared_clusters::{Git, Known};
 
 /// What stands in the next command for a cluster that is not there.
 pub(super) const NOBODY: &str = "NAMESPACE/NAME";

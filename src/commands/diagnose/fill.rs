@@ -4,13 +4,13 @@
 use jiff::Timestamp;
 
 use crate::cli::SubjectArgs;
-use crate::commands::known::Known;
 use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, PlaceSeen, Remedy};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::BackupState;
 use crate::model::target_entry::{TargetEntry, TargetType};
+use crate::workflow::declared_clusters::Known;
 use crate::workflow::recovery::storages_in_use;
 
 /// What was found beside what fills the subject.

@@ -17,7 +17,6 @@ use std::time::Instant;
 use jiff::Timestamp;
 
 use super::Answer;
-use super::known::Git;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, SubjectArgs};
 use crate::diagnose::clock::{self, ClockFacts};
 use crate::diagnose::{Cause, Diagnosis, Evidence, Log, Observed, Snapshot, failing_storage};
@@ -27,6 +26,7 @@ use crate::model::cluster::Cluster;
 use crate::model::name::nearest;
 use crate::model::shell::quoted;
 use crate::report::{ClockReport, DiagnosisReport};
+use crate::workflow::declared_clusters::Git;
 use bundle::Saver;
 use fill::Filled;
 use input::Input;

@@ -2,9 +2,9 @@
 //! names a cluster or a repository, and never for a folder of evidence, so that the same question has the same answer everywhere.
 
 use crate::cli::{DiagnoseArgs, SubjectArgs};
-use crate::commands::known::Git;
 use crate::diagnose::{Diagnosis, Evidence, Side, diagnose};
 use crate::model::backup::Storage;
+use crate::workflow::declared_clusters::Git;
 
 /// Returns what evidence says, with the places that Git knows where a storage is blamed and no cluster was looked at.
 pub(super) fn diagnosed(args: &DiagnoseArgs, git: &Git<'_>, subject: &SubjectArgs, evidence: &Evidence) -> Diagnosis {

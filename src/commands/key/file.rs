@@ -12,11 +12,11 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::civil::Date;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use crate::commands::files::{self, text};
 use crate::failure::{outside, refused};
 use crate::git::Repository;
 use crate::model::shell::quoted;
 use crate::s3::Keys;
+use crate::workflow::files::{self, text};
 
 /// The name of an old access key.
 pub(super) const OLD: &str = "OLD_ACCESS_KEY_ID";

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use super::outsiders::{Outsider, find_outsiders};
 use crate::builder::Choice;
 use crate::cli::{BuilderArgs, KeyArgs};
-use crate::commands::builder::{builder, built};
-use crate::commands::known::Known;
 use crate::discovery::{Inventory, Root, SecretSources, SecretTree, SurveyedTree};
 use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::model::cluster::ClusterId;
+use crate::workflow::declared_clusters::Known;
 use crate::workflow::recovery::{config_in, load_fleet};
+use crate::workflow::roots::{builder, built};
 
 pub(super) struct GitState {
     pub(super) known: Known,

@@ -9,7 +9,6 @@ use serde_json::Value;
 use super::git_state::GitState;
 use super::places::Subject;
 use crate::cli::KeyArgs;
-use crate::commands::subject;
 use crate::failure::{Failure, refused};
 use crate::kubernetes::{Access, Cluster as KubeClient, How, Wanted};
 use crate::model::backup::{Backup, Storage};
@@ -17,6 +16,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::live::{Reading, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::workflow::cluster_lookup as subject;
 use crate::workflow::sites::{access_for, check_identity};
 
 /// How long an API server has for all answers.

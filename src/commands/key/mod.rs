@@ -20,8 +20,8 @@ use std::time::Duration;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 
+use super::Answer;
 use super::next::Command;
-use super::{Answer, files};
 use crate::cli::{Format, KeyArgs};
 use crate::failure::{Failure, outside, refused};
 use crate::git::Repository;
@@ -30,6 +30,7 @@ use crate::model::live::{Reason, Trouble};
 use crate::model::shell::quoted;
 use crate::report::{KeyCall, KeyPlace, KeyReport};
 use crate::s3::{Admin, Keys, policy};
+use crate::workflow::files;
 use archives::Archives;
 use git_state::GitState;
 use live::LiveState;
@@ -55,7 +56,11 @@ struct Run<'a> {
 
 /// Runs the verb.
 pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
-    super::reach::require_configured_context(args.flag_without_context.as_deref(), &args.repo, args.base.as_deref())?;
+    crate::workflow::forges::require_configured_context(
+        args.flag_without_context.as_deref(),
+        &args.repo,
+        args.base.as_deref(),
+    )?;
 
     let (subject, git) = places::find(args)?;
     let admin = args.admin_credentials.as_deref().map(files::keys).transpose()?.or_else(files::keys_of_minio);

@@ -2,12 +2,12 @@
 //! without a known controller, and further installations of a root.
 
 use crate::builder::Builder;
-use crate::commands::builder::clusters_of;
 use crate::discovery::{Inventory, Root};
 use crate::kustomize::files::Files;
 use crate::model::backup::Backup;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
+use crate::workflow::roots::clusters_of;
 
 pub(super) struct Outsider {
     pub(super) description: String,

@@ -7,8 +7,6 @@ use super::git_state::GitState;
 use super::outsiders::{Outsider, Scope};
 use super::sharing::{self, SecretRef};
 use crate::cli::KeyArgs;
-use crate::commands::files::certificates;
-use crate::commands::known::Known;
 use crate::failure::{Failure, refused};
 use crate::model::backup::{Backup, Storage};
 use crate::model::cluster::Cluster;
@@ -19,6 +17,8 @@ use crate::model::target::{DEFAULT_REGION, S3Target, Target};
 use crate::model::target_entry::WrittenAs;
 use crate::plan::endpoint_of;
 use crate::s3::{Place, Style, Trust, Unasked};
+use crate::workflow::declared_clusters::Known;
+use crate::workflow::files::certificates;
 use crate::workflow::recovery::{one_cluster, storages_in_use};
 
 /// What a key is for.

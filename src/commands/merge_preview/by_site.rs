@@ -6,13 +6,13 @@ use super::changed::Changed;
 use super::observe::{Ahead, LiveSide};
 use super::source::Source;
 use crate::cli::LiveArgs;
-use crate::commands::reach;
 use crate::failure::{Failure, outside};
 use crate::fleet::{Fleet, Mismatch};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::preview::{Merged, RootPreview};
+use crate::workflow::forges as reach;
 use crate::workflow::sites;
 
 /// The previews from all sites.

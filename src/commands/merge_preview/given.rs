@@ -8,12 +8,12 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::commands::files::{decoded, text};
 use crate::failure::{Failure, refused};
 use crate::model::live::{Reading, Reason, Trouble};
 use crate::model::object::{Key, Object, ObjectId, PXC_GROUP};
 use crate::model::shell::kubectl_of;
 use crate::model::yaml;
+use crate::workflow::files::{decoded, text};
 
 /// The largest file that is read.
 const SIZE_MAX: u64 = 256 << 20;

@@ -15,7 +15,6 @@ mod sides;
 mod source;
 mod touched;
 
-use super::builder::builder;
 use crate::cli::{BuilderArgs, ChangeArgs, LiveArgs};
 use crate::failure::Failure;
 use crate::fleet::Fleet;
@@ -24,6 +23,7 @@ use crate::model::config::Config;
 use crate::preview::Merged;
 use crate::report::{BaseLine, PreviewReport, Summary};
 use crate::workflow::recovery::{config_or_warning, load_fleet};
+use crate::workflow::roots::builder;
 use by_site::{SitePreviewer, SitePreviews};
 use observe::LiveSide;
 use revisions::revisions;

@@ -3,13 +3,13 @@
 
 use super::revisions::Revisions;
 use super::sides::Sides;
-use crate::commands::reverted::{Reverted, findings};
 use crate::git::{Base, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::verify::undone;
+use crate::workflow::reverted::{Reverted, findings};
 
 /// Returns what merging breaks by taking stages out.
 ///

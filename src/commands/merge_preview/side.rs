@@ -7,7 +7,6 @@ use memchr::memmem;
 
 use crate::builder::{Builder, Built};
 use crate::cli::ChangeArgs;
-use crate::commands::builder::{built, restrictor};
 use crate::discovery::kustomization::in_folder;
 use crate::discovery::{self, Root, SurveyedTree};
 use crate::git::{Base, Repository, Tree};
@@ -15,6 +14,7 @@ use crate::kustomize::files::Files as _;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::workflow::recovery::build_manifests;
+use crate::workflow::roots::{built, restrictor};
 
 /// The files that a root reads, or why that is not known.
 type Inputs = anyhow::Result<BTreeSet<RepoPath>>;

@@ -149,7 +149,7 @@ fn both<T: Send, U>(
 fn unsure(path: &RepoPath, error: &anyhow::Error) -> Finding {
     let fact = format!(
         "`{path}` may change too, but is not previewed, because leeward cannot tell which files it reads: {}",
-        crate::commands::causes(error).join(": ")
+        crate::workflow::errors::causes(error).join(": ")
     );
     Finding::warn("root-unsure", fact)
 }
@@ -210,7 +210,7 @@ impl Sides {
 
     /// Says that a root cannot be built, and so not previewed.
     fn withhold(&mut self, path: &RepoPath, error: &anyhow::Error) {
-        let causes = crate::commands::causes(error).join(": ");
+        let causes = crate::workflow::errors::causes(error).join(": ");
         let hint = crate::failure::hint_of(error).cloned();
         let mut finding = Finding::warn("root-unbuilt", format!("`{path}` is not previewed: {causes}"));
         finding.hint.clone_from(&hint);

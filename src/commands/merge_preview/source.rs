@@ -7,11 +7,11 @@ use serde_json::Value;
 
 use super::given::Given;
 use crate::cli::LiveArgs;
-use crate::commands::reach::access;
 use crate::kubernetes::{Cluster, DryRunRequest, How, Wanted};
 use crate::kustomize::Gvk;
 use crate::model::live::{Reading, Reason, Scope, Trouble};
 use crate::model::object::ObjectId;
+use crate::workflow::forges::access;
 
 /// Schemas by API version, or why they were not read.
 pub(super) type Documents = BTreeMap<String, Result<Value, Trouble>>;

@@ -5,11 +5,11 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 
 use crate::cli::ProposeArgs;
-use crate::commands::reach::{bare, connect, project};
 use crate::failure::{Failure, refused};
 use crate::git::{Commit, Draft, Outcome, Remote, Repository, Signing};
 use crate::model::incident::{Action, Stage};
 use crate::report::ProposalLine;
+use crate::workflow::forges::{bare, connect, project};
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
 
 /// How a proposal reaches its base.

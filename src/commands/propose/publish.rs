@@ -9,11 +9,11 @@ use jiff::Timestamp;
 
 use super::commit::{PublishMode, branch_of, propose};
 use crate::cli::{ProposeArgs, RecoveryArgs};
-use crate::commands::reach::bare;
 use crate::commands::recovery::request;
 use crate::failure::{Failure, refused};
 use crate::git::{Destination, Offer, Push, Remote, Repository, TRIES};
 use crate::report::ProposalLine;
+use crate::workflow::forges::bare;
 use crate::workflow::recovery::{Recovery, RecoveryRequest, config_text, recover};
 
 /// What publishing came to.

@@ -3,12 +3,13 @@
 
 use super::publish::Published;
 use crate::cli::{ChangeArgs, DryRunArg, LiveArgs, ProposeArgs, SecretsArg};
-use crate::commands::reach::{bare, connect, project, pull_line};
+use crate::commands::merge_preview;
 use crate::commands::recovery::follow_up;
-use crate::commands::{causes, merge_preview};
 use crate::forge::{Did, Draft, Forge, Kept, Marker, Past, State};
 use crate::git::{Remote, Repository};
 use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
+use crate::workflow::errors::causes;
+use crate::workflow::forges::{bare, connect, project, pull_line};
 
 /// What is asked for.
 pub(super) struct Request<'a> {

@@ -7,13 +7,13 @@ use jiff::civil::Date;
 use jiff::tz::TimeZone;
 
 use crate::cli::StatusArgs;
-use crate::commands::known::Known;
 use crate::discovery;
 use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::EXPIRY_ANNOTATION;
 use crate::model::shell::quoted;
 use crate::report::few;
+use crate::workflow::declared_clusters::Known;
 
 /// How many days before the end of a key a person is warned.
 const NOTICE_DAYS: i32 = 30;

@@ -10,8 +10,6 @@ use jiff::Timestamp;
 use super::row::Row;
 use super::sites::Sites;
 use crate::cli::StatusArgs;
-use crate::commands::builder::builder;
-use crate::commands::reach::access;
 use crate::diagnose::clock::Live;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
@@ -23,7 +21,9 @@ use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::{LiveBackup, LiveLine};
 use crate::verify::{Proof, missing};
+use crate::workflow::forges::access;
 use crate::workflow::recovery::{Bounds, config_or_warning, load_fleet};
+use crate::workflow::roots::builder;
 use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
 
 /// How many Backups are shown.

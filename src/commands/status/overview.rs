@@ -5,9 +5,8 @@ use jiff::Timestamp;
 
 use super::read;
 use crate::cli::{ClusterArgs, Format, StatusArgs, StatusForgeArgs};
-use crate::commands::builder::{self, builder};
+use crate::commands::Answer;
 use crate::commands::next::Command;
-use crate::commands::{Answer, causes};
 use crate::discovery::SurveyedTree;
 use crate::failure::hint_of;
 use crate::git::Repository;
@@ -16,7 +15,9 @@ use crate::model::finding::Level;
 use crate::redact;
 use crate::report::{self, Overview, Unread};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::workflow::errors::causes;
 use crate::workflow::recovery::storages_in_use;
+use crate::workflow::roots::{self, builder};
 
 /// Answers as `status` does, or says what to type if no incident is open.
 pub(in crate::commands) fn overview(args: &StatusArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
@@ -91,7 +92,7 @@ fn clusters_of(args: &StatusArgs) -> anyhow::Result<BaseClusters> {
     let missed = surveyed.findings.into_iter().filter(|finding| finding.level != Level::Note);
     unread.extend(missed.map(|finding| Unread { fact: finding.fact, hint: finding.hint }));
     for root in surveyed.roots {
-        match builder::clusters_of(&tree, &root, &builder) {
+        match roots::clusters_of(&tree, &root, &builder) {
             Ok(built) => clusters.extend(built),
             Err(error) => unread.push(why(&error.context(format!("failed to read the clusters of `{}`", root.path)))),
         }

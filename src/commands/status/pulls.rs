@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use super::row::Row;
 use crate::cli::StatusArgs;
-use crate::commands::reach::{bare, connect, outside, project, state_word};
 use crate::failure::Failure;
 use crate::forge::Marker;
 use crate::git::{Base, Remote, Repository};
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 use crate::report::{PullRequestLine, Standing};
+use crate::workflow::forges::{bare, connect, outside, project, state_word};
 
 /// What the forge says.
 #[derive(Default)]

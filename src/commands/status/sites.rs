@@ -6,9 +6,6 @@ use std::path::Path;
 
 use crate::builder::Builder;
 use crate::cli::StatusArgs;
-use crate::commands::builder::{builder, clusters_of, restrictor};
-use crate::commands::causes;
-use crate::commands::reverted::{Reverted, findings};
 use crate::discovery::{self, Root};
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository, Tree};
@@ -20,6 +17,9 @@ use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
 use crate::report::Standing;
 use crate::verify::{missing, undone};
+use crate::workflow::errors::causes;
+use crate::workflow::reverted::{Reverted, findings};
+use crate::workflow::roots::{builder, clusters_of, restrictor};
 
 use super::row::Row;
 

@@ -4,12 +4,12 @@
 use super::Run;
 use super::memory::Look;
 use crate::cli::SecretUse;
-use crate::commands::objects::{Lister, count};
 use crate::model::backup::Storage;
 use crate::model::live::{Reason, Trouble};
 use crate::model::observed::BackupObject;
 use crate::s3::Stored;
 use crate::verify::{self, Check, CheckName, Destination, Objects};
+use crate::workflow::stored_objects::{Lister, count};
 
 impl Run<'_> {
     /// Adds where a backup that succeeded lies, and whether its bytes are there.

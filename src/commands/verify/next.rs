@@ -4,10 +4,10 @@ use super::Run;
 use super::memory::Look;
 use crate::cli::ProposalArgs;
 use crate::commands::next::Command;
-use crate::commands::reach::is_on_forge;
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::Stage;
 use crate::verify::{CheckName, Outcome};
+use crate::workflow::forges::is_on_forge;
 
 /// Which backup the next run follows.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -4,7 +4,6 @@ use anyhow::Context as _;
 
 use crate::builder::Builder;
 use crate::cli::ProposalArgs;
-use crate::commands::builder::{build_clusters, restrictor};
 use crate::discovery::{self, Root};
 use crate::failure::refused;
 use crate::git::{Commit, Repository};
@@ -16,6 +15,7 @@ use crate::model::path::RepoPath;
 use crate::model::version::{Rules, Version};
 use crate::preview::{Deployed, placed};
 use crate::workflow::recovery::{config_in, rules};
+use crate::workflow::roots::{build_clusters, restrictor};
 
 /// The cluster as Git means it to be.
 pub(super) struct Site {

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::commands::subject;
 use crate::diagnose::{BACKUPS, Observed, Role, Snapshot, Unseen};
 use crate::failure::refused;
 use crate::kubernetes::{Cluster, How, Listing, Wanted};
@@ -13,6 +12,7 @@ use crate::model::backup::Storage;
 use crate::model::live::{Absence, Reading, Reason, Trouble};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::PodState;
+use crate::workflow::cluster_lookup as subject;
 
 /// The labels of the operator's pods, by its manifests and by its chart.
 const OPERATOR: &str =

@@ -12,10 +12,10 @@ use jiff::Timestamp;
 use super::bundle::Saver;
 use super::probe::Secrets;
 use crate::cli::{DiagnoseArgs, SubjectArgs};
-use crate::commands::live_cluster::{LiveCluster, Selector};
-use crate::commands::reach;
 use crate::diagnose::{Log, Observed, Snapshot};
 use crate::kubernetes::Access;
+use crate::workflow::forges as reach;
+use crate::workflow::live_cluster::{LiveCluster, Selector};
 
 /// What the cluster gave.
 pub(super) struct Live {

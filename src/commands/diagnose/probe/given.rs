@@ -4,8 +4,8 @@
 use std::path::Path;
 
 use crate::cli::ProbeArgs;
-use crate::commands::files;
 use crate::s3::Keys;
+use crate::workflow::files;
 
 /// Why no right is tried where nobody gave keys.
 pub(super) const NO_KEY: &str = "no key was given";

@@ -8,10 +8,10 @@ use jiff::Timestamp;
 
 use super::input::Input;
 use crate::cli::{EvidenceArgs, ProbeArgs, SubjectArgs};
-use crate::commands::files::certificates;
-use crate::commands::known::Git;
 use crate::diagnose::{Log, PROBE};
 use crate::s3::{Ask, Place, Trust, probe};
+use crate::workflow::declared_clusters::Git;
+use crate::workflow::files::certificates;
 pub(super) use storages::{Known, Secrets, storages};
 
 /// Returns what probes came to, as lines of logs; says in the subject which storage failed, where only a probe tells.

@@ -9,7 +9,6 @@ use serde_json::Value;
 use super::given::{self, Given, NO_KEY};
 use crate::cli::{ProbeArgs, SubjectArgs};
 use crate::commands::diagnose::input::Input;
-use crate::commands::files::{certificates, of_secret};
 use crate::diagnose::{Evidence, Log, PROBE, Side, diagnose, lines_of_trouble, probe_of, probed_log};
 use crate::failure::{Failure, refused, usage};
 use crate::model::backup::{Backup, Storage};
@@ -17,6 +16,7 @@ use crate::model::name::nearest;
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::model::shell::quoted;
 use crate::s3::{Ask, Keys, Place, Trust, Unasked, probe};
+use crate::workflow::files::{certificates, of_secret};
 
 /// Why a session token of the environment is not used.
 const TOKEN_KEPT: &str = "leeward does not send the environment's session token over plain http";

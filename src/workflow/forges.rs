@@ -13,23 +13,23 @@ use crate::report::PullLine;
 use crate::workflow::recovery::config_in;
 
 /// Returns the project that a remote is on its forge.
-pub(super) fn project(remote: &Remote<'_>, asked: Option<Kind>) -> Result<Project, Failure> {
+pub(crate) fn project(remote: &Remote<'_>, asked: Option<Kind>) -> Result<Project, Failure> {
     Project::detect(remote.url(), asked, &Environment::read())
 }
 
 /// Returns the way to a project's forge, whose answers may each take as long as `--timeout` says; asks nothing yet.
-pub(super) fn connect(project: Project, timeout: u64) -> Result<Forge, Failure> {
+pub(crate) fn connect(project: Project, timeout: u64) -> Result<Forge, Failure> {
     let token = Token::choose(&project, &Environment::read())?;
     Forge::connect(project, token, Duration::from_secs(timeout))
 }
 
 /// Returns the way to the API server that flags name, or the usual one.
-pub(super) fn access(args: &ClusterArgs, timeout: Duration) -> Access {
+pub(crate) fn access(args: &ClusterArgs, timeout: Duration) -> Access {
     Access::named(args.context.as_ref(), args.kubeconfig.as_ref(), timeout)
 }
 
 /// Refuses a flag that must not fall back to the current context, unless `leeward.yaml` has contexts.
-pub(super) fn require_configured_context(flag: Option<&str>, repo: &Path, base: Option<&str>) -> anyhow::Result<()> {
+pub(crate) fn require_configured_context(flag: Option<&str>, repo: &Path, base: Option<&str>) -> anyhow::Result<()> {
     let Some(flag) = flag else { return Ok(()) };
 
     if Repository::is_around(repo) {
@@ -44,13 +44,13 @@ pub(super) fn require_configured_context(flag: Option<&str>, repo: &Path, base: 
 }
 
 /// Returns whether the remote that counts is on a forge, as far as its address tells; asks nobody.
-pub(super) fn is_on_forge(repository: &Repository) -> bool {
+pub(crate) fn is_on_forge(repository: &Repository) -> bool {
     let url = repository.remote_url().ok().flatten();
     url.is_some_and(|url| Project::detect(&url, None, &Environment::read()).is_ok())
 }
 
 /// Returns the word by which reports say how a pull request stands.
-pub(super) fn state_word(state: &State) -> &'static str {
+pub(crate) fn state_word(state: &State) -> &'static str {
     match state {
         State::Open => "open",
         State::Draft => "draft",
@@ -60,7 +60,7 @@ pub(super) fn state_word(state: &State) -> &'static str {
 }
 
 /// Returns how a pull request is reported.
-pub(super) fn pull_line(pull: &PullRequest, did: Did) -> PullLine {
+pub(crate) fn pull_line(pull: &PullRequest, did: Did) -> PullLine {
     let merged_as = match &pull.state {
         State::Merged { commit } => commit.clone(),
         _ => None,
@@ -75,15 +75,8 @@ pub(super) fn pull_line(pull: &PullRequest, did: Did) -> PullLine {
 }
 
 /// Returns the name of a branch without that of the remote before it.
-pub(super) fn bare<'a>(remote: &Remote<'_>, name: &'a str) -> &'a str {
+pub(crate) fn bare<'a>(remote: &Remote<'_>, name: &'a str) -> &'a str {
     remote.bare(name)
 }
 
-/// Returns an error as a failure of something outside: what was asked for beside the answer did not come about.
-pub(super) fn outside(error: &anyhow::Error) -> Failure {
-    let failure = crate::failure::outside(super::causes(error).join(": "));
-    match crate::failure::hint_of(error) {
-        Some(hint) => failure.hint(hint),
-        None => failure,
-    }
-}
+pub(crate) use super::errors::outside; // MOVED

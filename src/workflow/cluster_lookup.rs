@@ -17,7 +17,7 @@ const HINT: &str = "--cluster NAMESPACE/NAME";
 ///
 /// # Errors
 /// Refuses more than one, and a name that several or none have; fails where the clusters cannot be listed.
-pub(super) fn find(cluster: &Cluster, named: &[String]) -> anyhow::Result<(String, String)> {
+pub(crate) fn find(cluster: &Cluster, named: &[String]) -> anyhow::Result<(String, String)> {
     let wanted = match named {
         [] => None,
         [one] => Some(one.rsplit_once(':').map_or(one.as_str(), |(_, rest)| rest)),
@@ -48,7 +48,7 @@ pub(super) fn find(cluster: &Cluster, named: &[String]) -> anyhow::Result<(Strin
 ///
 /// # Errors
 /// Fails where the API server does not tell.
-pub(super) fn read(
+pub(crate) fn read(
     cluster: &Cluster,
     namespace: &str,
     name: &str,
@@ -69,7 +69,7 @@ pub(super) fn read(
 }
 
 /// Returns that a cluster is not there, with those that are, where they can be listed.
-pub(super) fn absent(cluster: &Cluster, namespace: &str, name: &str) -> Failure {
+pub(crate) fn absent(cluster: &Cluster, namespace: &str, name: &str) -> Failure {
     let all = candidates(cluster).unwrap_or_default();
     refused(format!("there is no {PXC_KIND} `{namespace}/{name}`{}", listed(&all))).hint(HINT)
 }

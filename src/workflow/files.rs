@@ -20,7 +20,7 @@ const SIZE_MAX: u64 = 4 << 20;
 ///
 /// # Errors
 /// Refuses what is no file of that size.
-pub(super) fn read(path: &Path, most: u64, hint: &str) -> Result<Vec<u8>, Failure> {
+pub(crate) fn read(path: &Path, most: u64, hint: &str) -> Result<Vec<u8>, Failure> {
     let fact = |error: std::io::Error| match error.kind() {
         ErrorKind::NotFound => "no such file".to_owned(),
         ErrorKind::IsADirectory => "it is a folder".to_owned(),
@@ -39,7 +39,7 @@ pub(super) fn read(path: &Path, most: u64, hint: &str) -> Result<Vec<u8>, Failur
 ///
 /// # Errors
 /// As [`read`], and refuses what is no text.
-pub(super) fn text(path: &Path, most: u64, hint: &str) -> Result<String, Failure> {
+pub(crate) fn text(path: &Path, most: u64, hint: &str) -> Result<String, Failure> {
     decoded(&read(path, most, hint)?, hint)
 }
 
@@ -47,7 +47,7 @@ pub(super) fn text(path: &Path, most: u64, hint: &str) -> Result<String, Failure
 ///
 /// # Errors
 /// Refuses a file that is not text.
-pub(super) fn decoded(bytes: &[u8], hint: &str) -> Result<String, Failure> {
+pub(crate) fn decoded(bytes: &[u8], hint: &str) -> Result<String, Failure> {
     let text = encoding::text(bytes).map_err(|why| refused(format!("it is {why}")).hint(hint));
     text.map(Cow::into_owned)
 }
@@ -56,7 +56,7 @@ pub(super) fn decoded(bytes: &[u8], hint: &str) -> Result<String, Failure> {
 ///
 /// # Errors
 /// Refuses a file without keys.
-pub(super) fn keys(file: &Path) -> anyhow::Result<Keys> {
+pub(crate) fn keys(file: &Path) -> anyhow::Result<Keys> {
     let keys = text(file, SIZE_MAX, "--credentials FILE")
         .and_then(|text| Keys::of_file(&text, profile().as_deref(), format!("of file `{}`", file.display())));
     keys.with_context(|| format!("failed to read credentials `{}`", file.display()))
@@ -70,13 +70,13 @@ fn profile() -> Option<String> {
 
 /// Returns the keys of the environment, under the names that the operator's Secrets use: nobody said whose they are.
 #[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
-pub(super) fn keys_of_environment() -> Option<Keys> {
+pub(crate) fn keys_of_environment() -> Option<Keys> {
     Keys::named(|name| std::env::var(name).ok(), "of the environment")
 }
 
 /// Returns the keys of the environment under the names that a MinIO server gives those of its administrator.
 #[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
-pub(super) fn keys_of_minio() -> Option<Keys> {
+pub(crate) fn keys_of_minio() -> Option<Keys> {
     let own = |name: &str| match name {
         "AWS_ACCESS_KEY_ID" => std::env::var("MINIO_ROOT_USER").ok(),
         "AWS_SECRET_ACCESS_KEY" => std::env::var("MINIO_ROOT_PASSWORD").ok(),
@@ -89,7 +89,7 @@ pub(super) fn keys_of_minio() -> Option<Keys> {
 ///
 /// # Errors
 /// As [`read`].
-pub(super) fn certificates(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>>> {
+pub(crate) fn certificates(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>>> {
     let read = |file: &Path| {
         read(file, SIZE_MAX, "--ca-file FILE").with_context(|| format!("failed to read CA `{}`", file.display()))
     };
@@ -97,12 +97,12 @@ pub(super) fn certificates(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>
 }
 
 /// Returns the bytes of a key of a Secret.
-pub(super) fn of_secret(secret: &Value, key: &str) -> Option<Vec<u8>> {
+pub(crate) fn of_secret(secret: &Value, key: &str) -> Option<Vec<u8>> {
     base64::engine::general_purpose::STANDARD.decode(secret["data"][key].as_str()?).ok()
 }
 
 /// Refuses a folder in which something lies already.
-pub(super) fn check_unused(folder: &Path, hint: &str) -> Result<(), Failure> {
+pub(crate) fn check_unused(folder: &Path, hint: &str) -> Result<(), Failure> {
     if folder.exists() && !folder.is_dir() {
         return Err(refused("it is not a folder").hint(hint));
     }

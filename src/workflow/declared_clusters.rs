@@ -6,7 +6,6 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::builder::{builder, clusters_of};
 use crate::builder::Choice;
 use crate::cli::BuilderArgs;
 use crate::discovery;
@@ -19,9 +18,10 @@ use crate::model::path::RepoPath;
 use crate::model::shell::quoted;
 use crate::model::target_entry::TargetEntry;
 use crate::workflow::recovery::{config_in, one_cluster};
+use crate::workflow::roots::{builder, clusters_of};
 
 /// The repository, read when it is first asked for.
-pub(super) struct Git<'a> {
+pub(crate) struct Git<'a> {
     /// Where it is.
     repo: &'a Path,
     /// The revision that is read.
@@ -31,20 +31,20 @@ pub(super) struct Git<'a> {
 }
 
 /// What a repository knows.
-pub(super) struct Known {
+pub(crate) struct Known {
     /// Its clusters.
-    pub(super) clusters: Vec<Cluster>,
+    pub(crate) clusters: Vec<Cluster>,
     /// `leeward.yaml`.
     config: Config,
     /// The incidents that are open.
-    pub(super) incidents: Vec<Incident>,
+    pub(crate) incidents: Vec<Incident>,
     /// The roots that cannot be read, and why.
-    pub(super) unread: Vec<(RepoPath, anyhow::Error)>,
+    pub(crate) unread: Vec<(RepoPath, anyhow::Error)>,
 }
 
 impl<'a> Git<'a> {
     /// Returns the repository that flags name.
-    pub(super) fn of(repo: &'a Path, base: Option<&'a str>) -> Self {
+    pub(crate) fn of(repo: &'a Path, base: Option<&'a str>) -> Self {
         Self { repo, base, known: OnceCell::new() }
     }
 
@@ -52,7 +52,7 @@ impl<'a> Git<'a> {
     ///
     /// # Errors
     /// Fails where there is no repository, or a root of its base cannot be built.
-    pub(super) fn known(&self) -> anyhow::Result<&Known> {
+    pub(crate) fn known(&self) -> anyhow::Result<&Known> {
         if let Some(known) = self.known.get() {
             return Ok(known);
         }
@@ -69,7 +69,7 @@ impl Known {
     ///
     /// # Errors
     /// Fails where there is none.
-    pub(super) fn read(repo: &Path, base: Option<&str>) -> anyhow::Result<Self> {
+    pub(crate) fn read(repo: &Path, base: Option<&str>) -> anyhow::Result<Self> {
         let repository = Repository::open(repo)?;
         let base = repository.base(base)?;
         let tree = repository.tree(&base.commit)?;
@@ -92,7 +92,7 @@ impl Known {
     ///
     /// # Errors
     /// Refuses what names none, or several.
-    pub(super) fn one(&self, asked: &[String]) -> Result<&Cluster, Failure> {
+    pub(crate) fn one(&self, asked: &[String]) -> Result<&Cluster, Failure> {
         match asked {
             [] | [_] => one_cluster(&self.clusters, asked.first().map(String::as_str)),
             [first, ..] => {
@@ -102,19 +102,19 @@ impl Known {
     }
 
     /// Returns the clusters that flags name, as far as Git knows them; all of them where none is named.
-    pub(super) fn meant(&self, asked: &[String]) -> Vec<&Cluster> {
+    pub(crate) fn meant(&self, asked: &[String]) -> Vec<&Cluster> {
         let is_meant = |cluster: &&Cluster| asked.is_empty() || asked.iter().any(|text| cluster.id.is_named(text));
         self.clusters.iter().filter(is_meant).collect()
     }
 
     /// Returns how a cluster is called: short while that is unique.
-    pub(super) fn shown(&self, id: &ClusterId) -> String {
+    pub(crate) fn shown(&self, id: &ClusterId) -> String {
         let is_unique = self.clusters.iter().filter(|other| other.id.short() == id.short()).count() == 1;
         if is_unique { id.short() } else { id.to_string() }
     }
 
     /// Returns the targets of a cluster: its own of `leeward.yaml` first, then those of all.
-    pub(super) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {
+    pub(crate) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {
         let own = self.config.cluster(&cluster.id).into_iter().flat_map(|entry| &entry.targets);
         let own: Vec<(&str, &TargetEntry)> = own.map(|(name, entry)| (name.as_str(), entry)).collect();
         let is_new = |name: &str| !own.iter().any(|(known, _)| *known == name);

@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::builder::builder;
-use super::subject;
 use crate::builder::Choice;
 use crate::cli::BuilderArgs;
 use crate::failure::{Failure, refused};
@@ -14,34 +12,36 @@ use crate::kubernetes::{Access, Cluster as KubeClient};
 use crate::model::cluster::ClusterId;
 use crate::model::name::nearest_cluster;
 use crate::model::shell::quoted;
+use crate::workflow::cluster_lookup as subject;
 use crate::workflow::recovery::{config_in, load_fleet};
+use crate::workflow::roots::builder;
 use crate::workflow::sites;
 
 /// The flags that select a cluster.
-pub(super) struct Selector<'a> {
-    pub(super) repo: &'a Path,
-    pub(super) base: Option<&'a str>,
+pub(crate) struct Selector<'a> {
+    pub(crate) repo: &'a Path,
+    pub(crate) base: Option<&'a str>,
     /// The values of `--cluster`.
-    pub(super) names: &'a [String],
-    pub(super) access: Access,
+    pub(crate) names: &'a [String],
+    pub(crate) access: Access,
 }
 
 /// A cluster on an API server.
-pub(super) struct LiveCluster {
-    pub(super) client: KubeClient,
-    pub(super) namespace: String,
-    pub(super) name: String,
+pub(crate) struct LiveCluster {
+    pub(crate) client: KubeClient,
+    pub(crate) namespace: String,
+    pub(crate) name: String,
     /// The clusters of the repository; empty outside of one.
-    pub(super) fleet: Fleet,
+    pub(crate) fleet: Fleet,
     /// The matching cluster of the repository, if there is exactly one.
-    pub(super) id: Option<ClusterId>,
+    pub(crate) id: Option<ClusterId>,
     /// A note for the user, if the live object may belong to another root than the named one.
-    pub(super) identity_note: Option<String>,
+    pub(crate) identity_note: Option<String>,
 }
 
 impl LiveCluster {
     /// Returns `ROOT:NAMESPACE/NAME` if later commands need the root to select this cluster.
-    pub(super) fn qualified_name(&self) -> Option<String> {
+    pub(crate) fn qualified_name(&self) -> Option<String> {
         self.id.as_ref().filter(|id| self.fleet.has_name_clash(id)).map(ToString::to_string)
     }
 }
@@ -51,7 +51,7 @@ impl Selector<'_> {
     ///
     /// # Errors
     /// Refuses an ambiguous selection, and an API server that is known to run a different cluster.
-    pub(super) fn connect(&self) -> anyhow::Result<LiveCluster> {
+    pub(crate) fn connect(&self) -> anyhow::Result<LiveCluster> {
         let names_root = self.names.iter().any(|name| name.contains(':'));
         let fleet = match self.load_fleet() {
             Ok(fleet) => fleet,

@@ -6,38 +6,38 @@ use std::time::Duration;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::files::of_secret as secret_bytes;
 use crate::kubernetes::{Cluster, How, Wanted};
 use crate::model::backup::Storage;
 use crate::model::live::{Reading, Reason, Trouble};
 use crate::model::object::ObjectId;
 use crate::s3::{Keys, Place, Stored, Trust, Unasked, list};
 use crate::verify::Count;
+use crate::workflow::files::of_secret as secret_bytes;
 
 /// How long one list of objects may take.
 const LISTING: Duration = Duration::from_mins(1);
 
 /// Who lists, and with what.
-pub(super) struct Lister<'a> {
-    pub(super) cluster: &'a Cluster,
+pub(crate) struct Lister<'a> {
+    pub(crate) cluster: &'a Cluster,
     /// The namespace of the Secrets.
-    pub(super) namespace: &'a str,
+    pub(crate) namespace: &'a str,
     /// Whether Secrets may be read.
-    pub(super) reads_secrets: bool,
+    pub(crate) reads_secrets: bool,
     /// The keys that a flag names.
-    pub(super) keys: Option<&'a Keys>,
+    pub(crate) keys: Option<&'a Keys>,
     /// The keys of the environment, which may be those of another storage: the last to be tried.
-    pub(super) environment: Option<&'a Keys>,
+    pub(crate) environment: Option<&'a Keys>,
     /// The certificates that a flag names.
-    pub(super) pem: Option<&'a Vec<u8>>,
+    pub(crate) pem: Option<&'a Vec<u8>>,
     /// The flag that lets Secrets be read.
-    pub(super) hint: &'static str,
-    pub(super) now: Timestamp,
+    pub(crate) hint: &'static str,
+    pub(crate) now: Timestamp,
 }
 
 impl Lister<'_> {
     /// Lists the objects of a storage whose keys start with a path.
-    pub(super) fn list(&self, storage: &Storage, path: &str) -> Result<Vec<Stored>, Trouble> {
+    pub(crate) fn list(&self, storage: &Storage, path: &str) -> Result<Vec<Stored>, Trouble> {
         let mut place = Place::of(storage).map_err(|unasked| match unasked {
             Unasked::Kind(kind) => {
                 Trouble::new(Reason::NotModelled, format!("leeward does not read storages of type `{kind}`"))
@@ -86,7 +86,7 @@ impl Lister<'_> {
 }
 
 /// Counts the objects of a backup: its parts below `…-full/` and `…-full.sst_info/`, its `…-full.md5`.
-pub(super) fn count(objects: &[Stored], path: &str) -> Count {
+pub(crate) fn count(objects: &[Stored], path: &str) -> Count {
     let below = [format!("{path}/"), format!("{path}.sst_info/")];
     let parts = objects.iter().filter(|object| below.iter().any(|start| object.key.starts_with(start)));
     let (parts, bytes) = parts.fold((0, 0), |(parts, bytes): (u64, u64), object| (parts + 1, bytes + object.size));

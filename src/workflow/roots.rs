@@ -12,12 +12,12 @@ use crate::workflow::recovery::{build_manifests, clusters};
 
 /// Returns the builder that flags ask for.
 #[expect(clippy::disallowed_methods, reason = "PATH is where programs are; it is no setting of leeward")]
-pub(super) fn builder(args: &BuilderArgs) -> Builder {
+pub(crate) fn builder(args: &BuilderArgs) -> Builder {
     Builder::new(args.builder, std::env::var_os("PATH").as_deref()).with_deadline(Duration::from_secs(args.timeout))
 }
 
 /// Returns the restrictor that a flag asks for.
-pub(super) fn restrictor(restrictor: LoadRestrictor) -> Restrictor {
+pub(crate) fn restrictor(restrictor: LoadRestrictor) -> Restrictor {
     match restrictor {
         LoadRestrictor::RootOnly => Restrictor::RootOnly,
         LoadRestrictor::None => Restrictor::None,
@@ -28,7 +28,7 @@ pub(super) fn restrictor(restrictor: LoadRestrictor) -> Restrictor {
 ///
 /// # Errors
 /// As [`built`], and where a cluster cannot be read.
-pub(super) fn clusters_of(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
+pub(crate) fn clusters_of(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
     clusters(root, &build_clusters(files, root, builder)?.applied(root))
 }
 
@@ -36,7 +36,7 @@ pub(super) fn clusters_of(files: &dyn Files, root: &Root, builder: &Builder) -> 
 ///
 /// # Errors
 /// As [`Builder::build`].
-pub(super) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
+pub(crate) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
     match root.kustomization {
         Some(_) => built(files, root, builder),
         None => build_manifests(files, root, &root.cluster_manifests, builder),
@@ -47,7 +47,7 @@ pub(super) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) 
 ///
 /// # Errors
 /// As [`Builder::build`].
-pub(super) fn built(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
+pub(crate) fn built(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
     if root.kustomization.is_some() {
         return builder.build(files, &root.path, root.restrictor, Extent::Whole);
     }

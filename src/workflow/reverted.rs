@@ -9,19 +9,19 @@ use crate::model::shell::quoted;
 use crate::report::few;
 
 /// A cluster for which a stage is taken out.
-pub(super) struct Reverted<'a> {
+pub(crate) struct Reverted<'a> {
     /// The incident as it was.
-    pub(super) incident: &'a Incident,
+    pub(crate) incident: &'a Incident,
     /// Whether an earlier stage of it stays.
-    pub(super) is_left: bool,
+    pub(crate) is_left: bool,
     /// How the cluster is called.
-    pub(super) cluster: String,
+    pub(crate) cluster: String,
     /// What breaks.
-    pub(super) harm: String,
+    pub(crate) harm: String,
 }
 
 /// Returns a finding for each harm, with the command that says how to go on.
-pub(super) fn findings(all: &[Reverted<'_>]) -> Vec<Finding> {
+pub(crate) fn findings(all: &[Reverted<'_>]) -> Vec<Finding> {
     let mut alike: BTreeMap<(String, &str), Vec<&Reverted<'_>>> = BTreeMap::new();
     for one in all {
         let id = &one.incident.id;
@@ -45,6 +45,6 @@ pub(super) fn findings(all: &[Reverted<'_>]) -> Vec<Finding> {
 }
 
 /// Returns the command that says whether the storage works to which backups went back.
-pub(super) fn diagnose(cluster: &str) -> String {
+pub(crate) fn diagnose(cluster: &str) -> String {
     format!("leeward diagnose --cluster {}", quoted(cluster))
 }
