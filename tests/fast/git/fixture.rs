@@ -215,7 +215,7 @@ pub(crate) fn assert_fails<T>(result: anyhow::Result<T>, kind: Kind, hint: Optio
     let Err(error) = result else { panic!("it did not fail") };
     let text = format!("{error:#}");
     assert_eq!(kind_of(&error), kind, "{text}");
-    assert_eq!(hint_of(&error), hint, "{text}");
+    assert_eq!(hint_of(&error).map(ToString::to_string).as_deref(), hint, "{text}");
     for word in words {
         assert!(text.contains(word), "`{word}` is not in: {text}");
     }

@@ -10,7 +10,7 @@ use crate::support::skip::skip;
 
 /// Opens and expects a refusal whose hint, run in the repository, mends it.
 fn is_mended_by_its_hint(repo: &Repo, words: &[&str]) {
-    let hint = Repository::open(&repo.dir).err().and_then(|error| hint_of(&error).map(str::to_owned)).unwrap();
+    let hint = Repository::open(&repo.dir).err().and_then(|error| hint_of(&error).map(ToString::to_string)).unwrap();
     assert_fails(Repository::open(&repo.dir), Kind::Refused, Some(&hint), words);
     let output = pinned(Command::new("sh").current_dir(&repo.dir)).args(["-ec", &hint]).output().unwrap();
     assert!(output.status.success(), "{hint}: {}", String::from_utf8_lossy(&output.stderr));

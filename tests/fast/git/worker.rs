@@ -50,7 +50,7 @@ fn works() {
         Ok((_, commit)) => println!("\nsaid: ok {}", commit.id),
         Err(error) => {
             println!("\nsaid: {}", kind_of(&error).word());
-            println!("said: {}", hint_of(&error).unwrap_or("-"));
+            println!("said: {}", hint_of(&error).map_or("-".to_owned(), ToString::to_string));
             println!("said: {error:#}");
         }
     }

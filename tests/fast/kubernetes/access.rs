@@ -22,7 +22,7 @@ fn refused(folder: &Path, text: &str, context: Option<&str>) -> (Kind, String, O
 fn failed(folder: &Path, access: &Access) -> (Kind, String, Option<String>) {
     let Err(error) = Cluster::connect(access) else { panic!("connected") };
     let plain = |text: &str| text.replace(folder.to_str().unwrap(), "DIR");
-    (kind_of(&error), plain(&format!("{error:#}")), hint_of(&error).map(plain))
+    (kind_of(&error), plain(&format!("{error:#}")), hint_of(&error).map(|hint| plain(&hint.to_string())))
 }
 
 #[test]

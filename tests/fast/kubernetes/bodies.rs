@@ -147,7 +147,7 @@ fn a_404_by_somebody_else_is_no_absence() {
         ("status of another", json(404, &other_name), other, None),
     ] {
         let setting = Setting::of(healthy_but([(CR_PATH, play)]));
-        let expected = Trouble { reason: Reason::CannotTell, fact: fact.to_owned(), hint: hint.map(str::to_owned) };
+        let expected = Trouble { reason: Reason::CannotTell, fact: fact.to_owned(), hint: hint.map(Into::into) };
         assert_eq!(setting.read(&cr_id(), How::Whole), Reading::Unread(expected), "{name}");
     }
 }

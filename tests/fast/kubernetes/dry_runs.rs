@@ -94,7 +94,7 @@ fn every_refusal_of_a_dry_run_is_said_as_what_it_is() {
             None,
         ),
     ] {
-        let expected = Trouble { reason, fact: fact.to_owned(), hint: hint.map(str::to_owned) };
+        let expected = Trouble { reason, fact: fact.to_owned(), hint: hint.map(Into::into) };
         assert_eq!(dry_run(play).1, Err(expected));
     }
 }

@@ -34,7 +34,7 @@ fn says_what_it_connects_to() {
     }
     match Cluster::connect(&Access::default()) {
         Ok(cluster) => println!("SAYS {}", cluster.describe()),
-        Err(error) => println!("SAYS {error:#} | {}", hint_of(&error).unwrap_or_default()),
+        Err(error) => println!("SAYS {error:#} | {}", hint_of(&error).map(ToString::to_string).unwrap_or_default()),
     }
 }
 

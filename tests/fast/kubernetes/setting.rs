@@ -178,7 +178,7 @@ impl Setting {
 
     /// Returns why something is not known, the address as `SERVER`.
     pub(crate) fn trouble(&self, trouble: Trouble) -> (Reason, String, Option<String>) {
-        (trouble.reason, self.plain(&trouble.fact), trouble.hint)
+        (trouble.reason, self.plain(&trouble.fact), trouble.hint_text())
     }
 }
 

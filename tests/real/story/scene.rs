@@ -146,7 +146,7 @@ impl<'a> Scene<'a> {
         assert!(!lines.is_empty(), "{script}");
         for line in lines {
             let line = line.trim_end_matches(['&', '|']);
-            let [words] = leeward::model::shell::pipe(line).unwrap().try_into().unwrap();
+            let words = shlex::split(line).unwrap();
             let words: Vec<&str> = words.iter().skip(1).map(String::as_str).collect();
             self.bench.percona.cluster.kubectl(&words).unwrap();
         }

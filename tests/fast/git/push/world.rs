@@ -161,5 +161,5 @@ pub(crate) fn assert_push(publication: &Publication, push: &Push, rounds: u32) {
 pub(crate) fn failure(publication: &Publication) -> (String, String) {
     let failure = publication.failure.clone().unwrap();
     assert_eq!(failure.kind.exit_code(), 4);
-    (failure.hint.unwrap(), failure.fact)
+    (failure.hint_text().unwrap(), failure.fact)
 }
