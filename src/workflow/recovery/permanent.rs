@@ -1,6 +1,6 @@
 //! Writes the changes of a removed overlay into files that stay: the cluster's manifest, or a patch of its root.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use anyhow::Context as _;
@@ -21,11 +21,10 @@ use crate::model::incident::FoundIncident;
 use crate::model::object::{ObjectId, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::plan::{Change, ClusterPlan};
-use crate::render::edit::{self, Item};
-use crate::render::manifest;
-use crate::render::merge_patch::MergePatch;
+use crate::render::merge_patch::{MergePatch, SCHEDULE_RENAMES};
 use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::find_replaced;
+use crate::render::yaml_edit::{self, Item, YamlFile, apply_difference};
 
 /// The start of the name of a permanent patch.
 const PATCH_PREFIX: &str = "backup-";
@@ -41,6 +40,17 @@ enum Strategy {
     NewPatch,
     /// A JSON 6902 patch, because a strategic merge also drops empty fields elsewhere in the cluster.
     JsonPatch,
+}
+
+impl Strategy {
+    /// Returns whether a change is written to the manifest, provided that the manifest can be edited.
+    fn writes_to_manifest(self, change: &Change) -> bool {
+        match self {
+            Self::Manifest => true,
+            Self::ManifestAndPatch => !matches!(change, Change::RemoveStorage { .. }),
+            Self::ExistingPatch | Self::NewPatch | Self::JsonPatch => false,
+        }
+    }
 }
 
 /// The context of an error in the build of the written files, as opposed to one in writing them.
@@ -62,6 +72,7 @@ pub(super) struct WrittenCluster {
 /// The edits that were made for one cluster.
 #[derive(Default)]
 struct Edits {
+    has_edited_manifest: bool,
     has_patch: bool,
     /// The patch that lists all schedules.
     schedule_file: Option<RepoPath>,
@@ -89,8 +100,7 @@ impl PermanentWriter<'_> {
     fn try_strategy(&self, strategy: Strategy, changes: &mut Changes) -> anyhow::Result<Vec<WrittenCluster>> {
         let overlays = &self.recovery.root.overlays;
         let mut candidate = changes.clone();
-        let edits = overlays.iter().map(|overlay| self.write_cluster(overlay.plan, strategy, &mut candidate));
-        let edits = edits.collect::<anyhow::Result<Vec<_>>>()?;
+        let edits = self.write_clusters(strategy, &mut candidate)?;
 
         let built = self.recovery.build(&candidate, Extent::Whole).context(ProofFailed)?;
         self.recovery
@@ -113,66 +123,67 @@ impl PermanentWriter<'_> {
         Ok(written.collect())
     }
 
-    fn write_cluster(&self, plan: &ClusterPlan, strategy: Strategy, changes: &mut Changes) -> anyhow::Result<Edits> {
-        let mut edits = Edits::default();
-        if plan.cluster.backup.value == plan.desired.value {
-            return Ok(edits);
+    /// Writes the changes of all clusters. Returns their edits in the order of the root's overlays.
+    fn write_clusters(&self, strategy: Strategy, changes: &mut Changes) -> anyhow::Result<Vec<Edits>> {
+        let overlays = &self.recovery.root.overlays;
+        let mut all_edits: Vec<Edits> = overlays.iter().map(|_| Edits::default()).collect();
+        if matches!(strategy, Strategy::Manifest | Strategy::ManifestAndPatch) {
+            self.edit_manifests(strategy, changes, &mut all_edits)?;
         }
 
-        let mut remaining = plan.clone();
-        if matches!(strategy, Strategy::Manifest | Strategy::ManifestAndPatch) {
-            let needs_patch = |change: &Change| {
-                strategy == Strategy::ManifestAndPatch && matches!(change, Change::RemoveStorage { .. })
-            };
-            let mut in_manifest = plan.clone();
-            in_manifest.changes.retain(|change| !needs_patch(change));
+        for (overlay, edits) in overlays.iter().zip(&mut all_edits) {
+            let mut remaining = overlay.plan.clone();
+            if edits.has_edited_manifest {
+                remaining.changes.retain(|change| !strategy.writes_to_manifest(change));
+            }
+            if changes_backup_spec(overlay.plan) && !remaining.changes.is_empty() {
+                self.write_patch(&remaining, strategy, changes, edits)?;
+            }
+        }
+        Ok(all_edits)
+    }
 
-            if let Some(replaced_variables) = self.edit_manifest(&in_manifest, changes)? {
-                edits.replaced_variables = replaced_variables;
-                remaining.changes.retain(needs_patch);
+    /// Edits the manifest of each cluster, unless other roots read it or its lines cannot be edited.
+    ///
+    /// The root is built once and each file is opened once, however many clusters they have.
+    fn edit_manifests(&self, strategy: Strategy, changes: &mut Changes, all_edits: &mut [Edits]) -> anyhow::Result<()> {
+        let root = &self.recovery.root.built.root;
+        let options = Options { restrictor: root.restrictor, ..Options::default() };
+        let Ok(built) = build(&patched(self.state.files, changes), root.path.as_str(), &options, &Cache::new()) else {
+            return Ok(());
+        };
+        let objects: Vec<Value> = built.objects.iter().map(crate::kustomize::Object::to_json).collect();
+
+        let mut manifests: BTreeMap<RepoPath, Option<YamlFile>> = BTreeMap::new();
+        for (overlay, edits) in self.recovery.root.overlays.iter().zip(all_edits) {
+            let id = &overlay.plan.cluster.id;
+            let Some(index) = find_cluster(&objects, id) else { continue };
+            let path = RepoPath::parse(&built.objects[index].origin)?;
+            if !changes_backup_spec(overlay.plan) || self.has_other_reader(&path) {
+                continue;
+            }
+
+            let mut plan = overlay.plan.clone();
+            plan.changes.retain(|change| strategy.writes_to_manifest(change));
+            let before = &objects[index]["spec"]["backup"];
+            let after = MergePatch::new(before, &self.recovery.restore_variables(&plan, before)?)?.apply(before);
+
+            if !manifests.contains_key(&path) {
+                manifests.insert(path.clone(), YamlFile::parse(&bytes(self.state.files, &path, changes)?));
+            }
+            let Some(Some(manifest)) = manifests.get_mut(&path) else { continue };
+            if edit_backup_spec(manifest, id, before, &after).is_some() {
+                edits.has_edited_manifest = true;
+                edits.replaced_variables = find_replaced(before, &after);
             }
         }
 
-        if !remaining.changes.is_empty() {
-            self.write_patch(&remaining, strategy, changes, &mut edits)?;
+        for (path, manifest) in manifests {
+            let Some(manifest) = manifest else { continue };
+            let edited = manifest.to_bytes().ok_or_else(|| refused(format!("failed to edit `{path}`")))?;
+            changes.insert(path, Some(edited));
         }
-        Ok(edits)
-    }
-
-    /// Edits the cluster's manifest and returns the variables that were replaced. Returns `None` if other roots read the
-    /// manifest, or if its lines cannot be edited.
-    fn edit_manifest(&self, plan: &ClusterPlan, changes: &mut Changes) -> anyhow::Result<Option<BTreeSet<String>>> {
-        let id = &plan.cluster.id;
-        let root = &self.recovery.root.built.root;
-        let options = Options { restrictor: root.restrictor, ..Options::default() };
-        let Ok(built) = build(&patched(self.state.files, changes), id.root.as_str(), &options, &Cache::new()) else {
-            return Ok(None);
-        };
-
-        // Clusters of one name differ by namespace. If Flux changes the namespace after the build, there is only one.
-        let objects = built.objects.iter().map(|object| (&object.origin, object.to_json()));
-        let named = objects.filter(|(_, value)| value["kind"] == PXC_KIND && value["metadata"]["name"] == id.name);
-        let found = named.max_by_key(|(_, value)| value["metadata"]["namespace"].as_str() == id.namespace.as_deref());
-        let Some((origin, object)) = found else { return Ok(None) };
-        let file = RepoPath::parse(origin)?;
-        if self.has_other_reader(&file) {
-            return Ok(None);
-        }
-
-        let before = &object["spec"]["backup"];
-        let after = MergePatch::new(before, &self.recovery.restore_variables(plan, before)?)?.apply(before);
-
-        // The build may have added a prefix or suffix to the name.
-        let is_cluster = |value: &Value| {
-            value["kind"] == PXC_KIND && value["metadata"]["name"].as_str().is_some_and(|name| id.name.contains(name))
-        };
-        let text = bytes(self.state.files, &file, changes)?;
-        let Some(edited) = manifest::changed(&text, is_cluster, &["spec", "backup"], (before, &after)) else {
-            return Ok(None);
-        };
-
-        changes.insert(file, Some(edited));
-        Ok(Some(find_replaced(before, &after)))
+        Ok(())
     }
 
     /// Returns whether another root reads a file. A kustomization that nothing includes counts too: its controller may be
@@ -299,12 +310,43 @@ impl PermanentWriter<'_> {
     fn append_patch(&self, path: &str, seen: &Cluster, changes: &mut Changes) -> anyhow::Result<()> {
         let kustomization = &self.recovery.root.kustomization;
         let item = Item { path: path.to_owned(), target: Some(self.recovery.choose_target(seen)) };
-        let edited = edit::insert(&bytes(self.state.files, kustomization, changes)?, &item)
+        let edited = yaml_edit::insert(&bytes(self.state.files, kustomization, changes)?, &item)
             .with_context(|| format!("failed to edit `{kustomization}`"))?;
 
         changes.insert(kustomization.clone(), Some(edited));
         Ok(())
     }
+}
+
+fn changes_backup_spec(plan: &ClusterPlan) -> bool {
+    plan.cluster.backup.value != plan.desired.value
+}
+
+/// Changes the backup spec of a cluster in its manifest. `before` and `after` are that spec in the build.
+fn edit_backup_spec(manifest: &mut YamlFile, id: &ClusterId, before: &Value, after: &Value) -> Option<()> {
+    let index = find_cluster(manifest.documents(), id)?;
+    let mut document = manifest.documents()[index].clone();
+    apply_difference(document.pointer_mut("/spec/backup")?, before, after)?;
+    manifest.set_document(index, document, SCHEDULE_RENAMES)
+}
+
+/// Returns the index of the object that becomes the cluster `id`, or `None` if there is no single best match.
+///
+/// A later step may add a prefix or suffix to the name and change the namespace. So the longest name that is part of
+/// the final name wins, and the namespace only breaks ties.
+fn find_cluster(objects: &[Value], id: &ClusterId) -> Option<usize> {
+    let mut ranked = Vec::new();
+    for (index, object) in objects.iter().enumerate().filter(|(_, object)| object["kind"] == PXC_KIND) {
+        let metadata = &object["metadata"];
+        if let Some(name) = metadata["name"].as_str().filter(|name| id.name.contains(name)) {
+            let rank = (name.len(), metadata["namespace"].as_str() == id.namespace.as_deref());
+            ranked.push((rank, index));
+        }
+    }
+
+    ranked.sort_unstable();
+    let (best_rank, index) = ranked.pop()?;
+    ranked.iter().all(|(rank, _)| *rank < best_rank).then_some(index)
 }
 
 impl Edits {
@@ -319,5 +361,27 @@ impl Edits {
             Finding::warn("variable-replaced", fact)
         });
         schedules.chain(variables).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn finds_a_cluster_by_longest_name_then_namespace_unless_ambiguous() {
+        let objects = [("db1", "a"), ("db10", "a"), ("db10", "b")]
+            .map(|(name, namespace)| json!({"kind": PXC_KIND, "metadata": {"name": name, "namespace": namespace}}));
+        let find = |name: &str, namespace: &str| {
+            let root = RepoPath::parse("prod").unwrap();
+            find_cluster(&objects, &ClusterId { root, name: name.to_owned(), namespace: Some(namespace.to_owned()) })
+        };
+
+        assert_eq!(find("prod-db1", "other"), Some(0));
+        assert_eq!(find("db10", "a"), Some(1));
+        assert_eq!(find("db10", "b"), Some(2));
+        assert_eq!(find("db10", "other"), None);
     }
 }

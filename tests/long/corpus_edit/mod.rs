@@ -58,8 +58,9 @@ fn assert_right(path: &Path, before: &[u8], after: &[u8], item: &Item) {
     let path = path.display();
     let changes = TextDiff::from_lines(str::from_utf8(before).unwrap(), str::from_utf8(after).unwrap());
     let n_deleted = changes.iter_all_changes().filter(|change| change.tag() == ChangeTag::Delete).count();
-    // A last line without an ending gets one.
-    assert!(n_deleted <= usize::from(!before.ends_with(b"\n")), "{path}: changes a line");
+    // A last line without an ending gets one, and a list in flow style gets the patch between its brackets.
+    let is_flow_list = item.target.is_some() && String::from_utf8_lossy(before).contains("patches: [");
+    assert!(n_deleted <= usize::from(is_flow_list || !before.ends_with(b"\n")), "{path}: changes a line");
     assert!(after.len() > before.len(), "{path}: adds nothing");
     assert_eq!(value(after), with_item(value(before), item), "{path}: says something else");
     assert!(take_back(after, &item.path).unwrap().as_deref() == Some(before), "{path}: does not come out");

@@ -1,17 +1,19 @@
-//! The patch that stage `cleanup` leaves for good.
+//! The permanent patch that stage `cleanup` writes when it cannot edit the cluster's manifest.
 //!
 //! Nothing renders this patch again, so it has no list index and tests no value: it applies whatever the base becomes.
 //! kustomize replaces a list of a custom resource as a whole, so a patch that moves one schedule lists all of them.
 
 use serde_json::{Value, json};
 
-use super::manifest;
+use super::yaml_edit::{KeyRename, YamlFile, write_document};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Schedule;
 use crate::model::cluster::Carrier;
 use crate::model::object::below;
-use crate::model::yaml;
 use crate::plan::Change;
+
+/// A schedule's `retention` replaces the older field `keep`.
+pub const SCHEDULE_RENAMES: &[KeyRename] = &[KeyRename { from: "keep", to: "retention" }];
 
 /// The comment of a patch that sets `schedule`.
 const SCHEDULES_COMMENT: &str = "# Edit its schedules here: this list replaces that of the manifest.\n";
@@ -81,19 +83,20 @@ impl MergePatch {
 
     /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines cannot be edited.
     pub fn extend_file(&self, file: &[u8], carrier: &Carrier) -> Option<Vec<u8>> {
-        let document = yaml::documents(std::str::from_utf8(file).ok()?).ok()?.pop()?;
-        let earlier = document.pointer(&carrier.block)?;
-        let mut combined = earlier.clone();
-        merge_values(&mut combined, &self.0);
+        let mut file = YamlFile::parse(file)?;
+        let [document] = file.documents() else { return None };
+        let mut document = document.clone();
+        merge_values(document.pointer_mut(&carrier.block)?, &self.0);
 
-        manifest::changed(file, |_| true, &split_pointer(carrier), (earlier, &combined))
+        file.set_document(0, document, SCHEDULE_RENAMES)?;
+        file.to_bytes()
     }
 
     fn render_file(&self, document: &Value, cluster_name: &str) -> Vec<u8> {
         let title =
             format!("# Where the backups of {} go, over what its manifest says.\n", cluster_name.escape_debug());
         let note = if self.0["schedule"].is_null() { "" } else { SCHEDULES_COMMENT };
-        [&title, note, &manifest::write_document(document)].concat().into_bytes()
+        [&title, note, &write_document(document)].concat().into_bytes()
     }
 }
 
@@ -102,16 +105,16 @@ fn split_pointer(carrier: &Carrier) -> Vec<&str> {
     carrier.block.split('/').skip(1).collect()
 }
 
-/// Changes the fields of a schedule that differ between `was` and `now`. Later build steps may set the others.
-fn move_schedule(schedules: &mut Value, was: &Schedule, now: &Schedule) -> Result<(), Failure> {
-    let is_moved = |schedule: &&mut Value| schedule["name"] == was.name || schedule["name"] == now.name;
+/// Changes the fields of a schedule that differ between `old` and `new`. Later build steps may set the others.
+fn move_schedule(schedules: &mut Value, old: &Schedule, new: &Schedule) -> Result<(), Failure> {
+    let is_moved = |schedule: &&mut Value| schedule["name"] == old.name || schedule["name"] == new.name;
     let schedule = schedules.as_array_mut().into_iter().flatten().find(is_moved).and_then(Value::as_object_mut);
     let schedule = schedule
-        .ok_or_else(|| refused(format!("schedule `{}` is not in the cluster as the patch sees it", was.name)))?;
+        .ok_or_else(|| refused(format!("schedule `{}` is not in the cluster as the patch sees it", old.name)))?;
 
-    schedule.retain(|field, _| now.value.get(field).is_some() || was.value.get(field).is_none());
-    for (field, value) in now.value.as_object().into_iter().flatten() {
-        if was.value.get(field) != Some(value) {
+    schedule.retain(|field, _| new.value.get(field).is_some() || old.value.get(field).is_none());
+    for (field, value) in new.value.as_object().into_iter().flatten() {
+        if old.value.get(field) != Some(value) {
             schedule.insert(field.clone(), value.clone());
         }
     }

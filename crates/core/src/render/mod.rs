@@ -1,10 +1,9 @@
-//! The room of rendering: a plan → the overlay's files and the smallest edit of the user's files that makes it take effect,
-//! and the proof that the build of the result says what the plan wants.
-//! A user's file is edited by inserting lines, never re-serialised. Must know nothing of git, network, clock or terminal.
+//! Turns a recovery plan into files: the overlay, and the smallest edit of the user's files that activates it.
+//!
+//! [`proof`] then checks that the build of these files matches the plan. Nothing here uses Git, the network, the clock
+//! or the terminal.
 
 pub mod copy;
-pub mod edit;
-pub mod manifest;
 pub mod merge_patch;
 pub mod overlay;
 pub mod patch;
@@ -13,3 +12,6 @@ pub mod rebase;
 pub mod restore;
 mod template;
 pub mod variables;
+pub mod yaml_edit;
+
+pub use yaml_edit as edit; // MOVED

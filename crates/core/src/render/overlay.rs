@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::json;
 
-use super::edit::{Item, PatchTarget};
+use super::yaml_edit::{Item, PatchTarget};
 use super::{patch, template};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;

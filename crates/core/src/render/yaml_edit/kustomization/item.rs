@@ -1,13 +1,12 @@
-//! What is inserted: its list, its lines as leeward writes them, its value as a parser must read them.
-//! Fixed text is plain, every interpolated scalar is double-quoted.
+//! An entry of `components` or `patches` in a kustomization, as YAML lines and as a parsed value.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// The lists that an item can go into.
-pub(super) const KEYS: [&str; 2] = ["components", "patches"];
+pub(super) const COMPONENTS: &str = "components";
+pub(super) const PATCHES: &str = "patches";
 
-/// The objects a patch applies to, as texts; the caller anchors and escapes what kustomize reads as a regular expression.
+/// Selects the objects that a patch applies to. The caller anchors and escapes the fields that are regular expressions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PatchTarget {
@@ -15,32 +14,33 @@ pub struct PatchTarget {
     pub version: Option<String>,
     pub kind: String,
     pub name: String,
-    /// Where the object has one at that point of the build.
+    /// Set if the object already has a namespace when the patch is applied.
     pub namespace: Option<String>,
 }
 
-/// What is inserted: a folder of kind Component, or a patch file with what it applies to.
+/// A reference to a component, or to a patch file with its target.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: KustomizationItem
 pub struct Item {
     /// The folder or the file, relative to the kustomization.
     pub path: String,
-    /// What a patch applies to; `None` for a component.
+    /// `None` for a component.
     pub target: Option<PatchTarget>,
 }
 
 impl Item {
     /// Returns the key of the list it belongs to.
     pub fn key(&self) -> &'static str {
-        KEYS[usize::from(self.target.is_some())]
+        if self.target.is_some() { PATCHES } else { COMPONENTS }
     }
 
-    /// Returns the lines of the list element, without indentation and line endings.
+    /// Returns the entry in block style, without indentation and line endings. Every value is quoted.
     pub(super) fn lines(&self) -> Vec<String> {
-        let quoted = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
-        let Some(target) = &self.target else { return vec![format!("- {}", quoted(&self.path))] };
-        let fields = target.fields().map(|(key, text)| format!("    {key}: {}", quoted(text)));
-        [format!("- path: {}", quoted(&self.path)), "  target:".to_owned()].into_iter().chain(fields).collect()
+        let quote = |text: &str| format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
+        let Some(target) = &self.target else { return vec![format!("- {}", quote(&self.path))] };
+        let fields = target.fields().map(|(key, text)| format!("    {key}: {}", quote(text)));
+        [format!("- path: {}", quote(&self.path)), "  target:".to_owned()].into_iter().chain(fields).collect()
     }
 
     /// Returns the value a parser must read from the lines.
@@ -55,11 +55,11 @@ impl Item {
         }
     }
 
-    /// Returns the item a list element says, `None` when it says more or less than leeward writes.
-    pub(super) fn of(listed: &Value) -> Option<Self> {
-        match listed.as_str() {
+    /// Reads a list entry. Returns `None` if it has other fields than leeward writes.
+    pub(super) fn from_value(entry: &Value) -> Option<Self> {
+        match entry.as_str() {
             Some(path) => Some(Self { path: path.to_owned(), target: None }),
-            None => Self::deserialize(listed).ok(),
+            None => Self::deserialize(entry).ok(),
         }
     }
 }

@@ -1,13 +1,11 @@
-//! The edit by example: whole files before and after, odd ones, refused ones.
+//! Examples of kustomizations before and after an item is inserted or removed.
 
 use super::*;
 
-/// Returns the component the examples insert.
 fn component() -> Item {
     Item { path: "recovery/minio-a-1122".to_owned(), target: None }
 }
 
-/// Returns the patch the examples insert.
 fn patch() -> Item {
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
@@ -19,8 +17,8 @@ fn patch() -> Item {
     Item { path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(), target: Some(target) }
 }
 
-/// Asserts the whole file after the edit, that a second edit adds nothing, and that taking back restores every byte.
-fn edits(item: &Item, before: &str, after: &str) {
+/// Asserts the result of inserting `item`, that a second insertion changes nothing, and that removal restores the file.
+fn assert_round_trip(item: &Item, before: &str, after: &str) {
     let edited = insert(before.as_bytes(), item).unwrap();
     assert_eq!(String::from_utf8_lossy(&edited), after);
     assert_eq!(insert(&edited, item).unwrap(), edited);
@@ -29,32 +27,32 @@ fn edits(item: &Item, before: &str, after: &str) {
     assert_eq!(take_back(before.as_bytes(), &item.path).unwrap(), None);
 }
 
-/// Asserts the refusal's fact and hint.
-fn refuses(before: &str, fact: &str, hint: &str) {
+/// Asserts that inserting a component fails with this message and hint.
+fn assert_refused(before: &str, message: &str, hint: &str) {
     let failure = insert(before.as_bytes(), &component()).unwrap_err();
     assert_eq!(
         (failure.fact.as_str(), failure.hint_text().as_deref()),
-        (fact, Some(hint).filter(|hint| !hint.is_empty()))
+        (message, Some(hint).filter(|hint| !hint.is_empty()))
     );
 }
 
-/// Stands for the component's line in the examples.
-const X: &str = "- \"recovery/minio-a-1122\"";
+/// The line that is inserted for [`component`].
+const ENTRY: &str = "- \"recovery/minio-a-1122\"";
 
 #[test]
 fn appends_a_component_as_the_list_is_indented() {
     for indent in ["", " ", "  ", "    "] {
-        edits(
+        assert_round_trip(
             &component(),
             &format!("components:\n{indent}- ../a # why\n\n# objects\nresources:\n- b\n"),
-            &format!("components:\n{indent}- ../a # why\n{indent}{X}\n\n# objects\nresources:\n- b\n"),
+            &format!("components:\n{indent}- ../a # why\n{indent}{ENTRY}\n\n# objects\nresources:\n- b\n"),
         );
     }
 }
 
 #[test]
 fn appends_a_patch_with_its_target() {
-    edits(
+    assert_round_trip(
         &patch(),
         "patches:\n  - path: a.yaml\n    target:\n      kind: Deployment\nresources: [a]\n",
         r#"patches:
@@ -74,67 +72,73 @@ resources: [a]
 }
 
 #[test]
-fn creates_a_list_behind_the_last_field_indented_as_the_others() {
+fn creates_a_missing_list_at_the_end_with_the_indentation_of_other_lists() {
     let key = "components: # added by leeward";
     for (before, after) in [
-        ("resources:\n- a\n", format!("resources:\n- a\n{key}\n{X}\n")),
-        ("resources:\n  - a\n", format!("resources:\n  - a\n{key}\n  {X}\n")),
-        ("resources:\n  - a\nimages:\n- b\n", format!("resources:\n  - a\nimages:\n- b\n{key}\n{X}\n")),
-        ("namespace: x", format!("namespace: x\n{key}\n{X}")),
-        ("---\nresources:\n- a\n...\n", format!("---\nresources:\n- a\n{key}\n{X}\n...\n")),
-        ("resources:\n- a\n---\n# nothing\n", format!("resources:\n- a\n{key}\n{X}\n---\n# nothing\n")),
-        ("resources:\n- a\n# - b\n\n# end\n", format!("resources:\n- a\n# - b\n{key}\n{X}\n\n# end\n")),
-        ("resources:\n- a\n\n#- b\n#  c\n\n# end\n", format!("resources:\n- a\n\n#- b\n#  c\n{key}\n{X}\n\n# end\n")),
-        ("resources:\n- a\n...\n#- b\n", format!("resources:\n- a\n{key}\n{X}\n...\n#- b\n")),
-        ("resources:\n- a\n\n\n", format!("resources:\n- a\n{key}\n{X}\n\n\n")),
-        ("  namespace: x\n  images:\n  - a\n", format!("  namespace: x\n  images:\n  - a\n  {key}\n  {X}\n")),
-        ("a:\n", format!("a:\n{key}\n{X}\n")),
-        ("a: \"two\n\n lines\"\n", format!("a: \"two\n\n lines\"\n{key}\n{X}\n")),
-        ("a: {b: [\n  c]\n  } # d\n", format!("a: {{b: [\n  c]\n  }} # d\n{key}\n{X}\n")),
-        ("%YAML 1.1\n---\nnamespace: x\n", format!("%YAML 1.1\n---\nnamespace: x\n{key}\n{X}\n")),
+        ("resources:\n- a\n", format!("resources:\n- a\n{key}\n{ENTRY}\n")),
+        ("resources:\n  - a\n", format!("resources:\n  - a\n{key}\n  {ENTRY}\n")),
+        ("resources:\n  - a\nimages:\n- b\n", format!("resources:\n  - a\nimages:\n- b\n{key}\n{ENTRY}\n")),
+        ("namespace: x", format!("namespace: x\n{key}\n{ENTRY}")),
+        ("---\nresources:\n- a\n...\n", format!("---\nresources:\n- a\n{key}\n{ENTRY}\n...\n")),
+        ("resources:\n- a\n---\n# nothing\n", format!("resources:\n- a\n{key}\n{ENTRY}\n---\n# nothing\n")),
+        ("resources:\n- a\n# - b\n\n# end\n", format!("resources:\n- a\n# - b\n{key}\n{ENTRY}\n\n# end\n")),
+        (
+            "resources:\n- a\n\n#- b\n#  c\n\n# end\n",
+            format!("resources:\n- a\n\n#- b\n#  c\n{key}\n{ENTRY}\n\n# end\n"),
+        ),
+        ("resources:\n- a\n...\n#- b\n", format!("resources:\n- a\n{key}\n{ENTRY}\n...\n#- b\n")),
+        ("resources:\n- a\n\n\n", format!("resources:\n- a\n{key}\n{ENTRY}\n\n\n")),
+        ("  namespace: x\n  images:\n  - a\n", format!("  namespace: x\n  images:\n  - a\n  {key}\n  {ENTRY}\n")),
+        ("a:\n", format!("a:\n{key}\n{ENTRY}\n")),
+        ("a: \"two\n\n lines\"\n", format!("a: \"two\n\n lines\"\n{key}\n{ENTRY}\n")),
+        ("a: {b: [\n  c]\n  } # d\n", format!("a: {{b: [\n  c]\n  }} # d\n{key}\n{ENTRY}\n")),
+        ("%YAML 1.1\n---\nnamespace: x\n", format!("%YAML 1.1\n---\nnamespace: x\n{key}\n{ENTRY}\n")),
     ] {
-        edits(&component(), before, &after);
+        assert_round_trip(&component(), before, &after);
     }
 }
 
 #[test]
 fn keeps_line_endings_byte_order_mark_and_missing_last_ending() {
     for (before, after) in [
-        ("components:\r\n- a\r\n", format!("components:\r\n- a\r\n{X}\r\n")),
-        ("components:\r\n- a", format!("components:\r\n- a\r\n{X}")),
-        ("components:\n- a", format!("components:\n- a\n{X}")),
-        ("a: b\r\ncomponents:\n- a\r\nc: d\n", format!("a: b\r\ncomponents:\n- a\r\n{X}\r\nc: d\n")),
-        ("\u{feff}components:\n- é # ü\n", format!("\u{feff}components:\n- é # ü\n{X}\n")),
-        ("\u{feff}# ü\na: é", format!("\u{feff}# ü\na: é\ncomponents: # added by leeward\n{X}")),
-        ("components:\n- a\n  ", format!("components:\n- a\n{X}\n  ")),
-        ("a: b\rc: d\n", format!("a: b\rc: d\ncomponents: # added by leeward\n{X}\n")),
+        ("components:\r\n- a\r\n", format!("components:\r\n- a\r\n{ENTRY}\r\n")),
+        ("components:\r\n- a", format!("components:\r\n- a\r\n{ENTRY}")),
+        ("components:\n- a", format!("components:\n- a\n{ENTRY}")),
+        ("a: b\r\ncomponents:\n- a\r\nc: d\n", format!("a: b\r\ncomponents:\n- a\r\n{ENTRY}\r\nc: d\n")),
+        ("\u{feff}components:\n- é # ü\n", format!("\u{feff}components:\n- é # ü\n{ENTRY}\n")),
+        ("\u{feff}# ü\na: é", format!("\u{feff}# ü\na: é\ncomponents: # added by leeward\n{ENTRY}")),
+        ("components:\n- a\n  ", format!("components:\n- a\n{ENTRY}\n  ")),
+        ("a: b\rc: d\n", format!("a: b\rc: d\ncomponents: # added by leeward\n{ENTRY}\n")),
     ] {
-        edits(&component(), before, &after);
+        assert_round_trip(&component(), before, &after);
     }
 }
 
 #[test]
 fn inserts_below_a_key_without_value() {
     for (before, after) in [
-        ("components:\n", format!("components:\n{X}\n")),
-        ("components:", format!("components:\n{X}")),
-        ("components: # none yet\nresources:\n  - a\n", format!("components: # none yet\n  {X}\nresources:\n  - a\n")),
-        ("components:\n# - a\n\nresources:\n- a\n", format!("components:\n# - a\n{X}\n\nresources:\n- a\n")),
-        ("components:\n# objects\nresources:\n- a\n", format!("components:\n{X}\n# objects\nresources:\n- a\n")),
+        ("components:\n", format!("components:\n{ENTRY}\n")),
+        ("components:", format!("components:\n{ENTRY}")),
+        (
+            "components: # none yet\nresources:\n  - a\n",
+            format!("components: # none yet\n  {ENTRY}\nresources:\n  - a\n"),
+        ),
+        ("components:\n# - a\n\nresources:\n- a\n", format!("components:\n# - a\n{ENTRY}\n\nresources:\n- a\n")),
+        ("components:\n# objects\nresources:\n- a\n", format!("components:\n{ENTRY}\n# objects\nresources:\n- a\n")),
     ] {
-        edits(&component(), before, &after);
+        assert_round_trip(&component(), before, &after);
     }
 }
 
 #[test]
 fn recognises_the_key_as_kustomize_does() {
     for key in ["Components", "\"components\"", "'COMPONENTS'", "components "] {
-        edits(&component(), &format!("{key}:\n- a\n"), &format!("{key}:\n- a\n{X}\n"));
+        assert_round_trip(&component(), &format!("{key}:\n- a\n"), &format!("{key}:\n- a\n{ENTRY}\n"));
     }
 }
 
 #[test]
-fn goes_behind_the_whole_last_item_and_what_belongs_to_it() {
+fn appends_after_a_multi_line_item_and_its_comments() {
     let target = "kind: A\n";
     for item in [
         "- patch: |-\n    - op: add\n      # no comment\n  target:\n    kind: A\n",
@@ -153,23 +157,23 @@ fn goes_behind_the_whole_last_item_and_what_belongs_to_it() {
         let path = patch().path;
         let after = format!("patches:\n{item}{}\n# last\n{target}", patch().lines().join("\n"));
         assert!(after.contains(&path));
-        edits(&patch(), &format!("patches:\n{item}# last\n{target}"), &after);
+        assert_round_trip(&patch(), &format!("patches:\n{item}# last\n{target}"), &after);
     }
 }
 
 #[test]
-fn refuses_where_the_line_ending_it_brings_would_change_a_block_scalar() {
+fn refuses_if_a_new_line_ending_would_change_a_block_scalar() {
     let hint = "end the last line of the file with a line break";
-    let fact = "cannot add a line to `components` without changing the rest of the file";
+    let message = "cannot add a line to `components` without changing the rest of the file";
     for before in ["components:\n- |\n  a", "components:\n- |+\n  a", "a: |\n  b"] {
-        refuses(before, fact, hint);
+        assert_refused(before, message, hint);
     }
-    edits(&component(), "components:\n- |-\n  a", &format!("components:\n- |-\n  a\n{X}"));
+    assert_round_trip(&component(), "components:\n- |-\n  a", &format!("components:\n- |-\n  a\n{ENTRY}"));
 }
 
 #[test]
-fn refuses_lists_that_take_no_line() {
-    let fact = "cannot add a line to `components` without changing the rest of the file";
+fn refuses_components_that_are_not_a_plain_block_list() {
+    let message = "cannot add a line to `components` without changing the rest of the file";
     let hint = "write `components:` as a block list, one `- …` per line";
     for file in [
         "components: []\n",
@@ -185,17 +189,17 @@ fn refuses_lists_that_take_no_line() {
         "x: &x {components: [a]}\n<<: *x\n",
         "? components\n: - a\n",
     ] {
-        refuses(file, fact, hint);
+        assert_refused(file, message, hint);
     }
-    let fact = "the file is written in JSON or flow style";
+    let message = "the file is written in JSON or flow style";
     let hint = "write one `key:` per line, without braces";
-    refuses("{\"resources\": [\"a\"]}\n", fact, hint);
+    assert_refused("{\"resources\": [\"a\"]}\n", message, hint);
 }
 
 #[test]
-fn refuses_files_that_are_no_plain_mapping() {
+fn refuses_files_that_are_not_one_valid_mapping() {
     for file in ["", "# a\n---\n", "- a\n", "a\n", "a: b\n---\nc: d\n"] {
-        refuses(file, "the file is not one mapping", "write one `key:` per line");
+        assert_refused(file, "the file is not one mapping", "write one `key:` per line");
     }
     for file in [
         &b"a: 1\nb: 2\na: 3\n"[..],
@@ -229,25 +233,25 @@ fn stays_bounded_on_hostile_input() {
 }
 
 #[test]
-fn takes_the_created_key_out_with_the_last_item_only() {
+fn removes_a_created_key_only_with_its_last_item() {
     let other = Item { path: "recovery/other".to_owned(), target: None };
     let before = b"resources:\n- a";
     let both = insert(&insert(before, &component()).unwrap(), &other).unwrap();
-    let one = take_back(&both, &component().path).unwrap().unwrap();
-    assert_eq!(one, insert(before, &other).unwrap());
-    assert_eq!(take_back(&one, &other.path).unwrap().unwrap(), before);
+    let only_other = take_back(&both, &component().path).unwrap().unwrap();
+    assert_eq!(only_other, insert(before, &other).unwrap());
+    assert_eq!(take_back(&only_other, &other.path).unwrap().unwrap(), before);
 }
 
 #[test]
-fn leaves_the_created_key_to_items_of_the_user() {
-    let file = format!("a: b\ncomponents: # added by leeward\n{X}\n- mine\n");
+fn keeps_a_created_key_if_the_user_added_items() {
+    let file = format!("a: b\ncomponents: # added by leeward\n{ENTRY}\n- mine\n");
     let after = take_back(file.as_bytes(), &component().path).unwrap().unwrap();
     assert_eq!(String::from_utf8_lossy(&after), "a: b\ncomponents: # added by leeward\n- mine\n");
 }
 
 #[test]
-fn keeps_a_key_the_user_wrote_when_its_only_item_goes() {
-    let file = format!("components: # mine\n{X}\n");
+fn keeps_the_users_key_when_its_only_item_is_removed() {
+    let file = format!("components: # mine\n{ENTRY}\n");
     let after = take_back(file.as_bytes(), &component().path).unwrap().unwrap();
     assert_eq!(String::from_utf8_lossy(&after), "components: # mine\n");
 }
@@ -270,18 +274,41 @@ fn refuses_a_patch_that_is_listed_with_another_target() {
 }
 
 #[test]
-fn quotes_what_would_change_the_structure_and_refuses_what_cannot_be_quoted() {
-    let odd = Item { path: "a\": [\\ # ${b} é".to_owned(), target: None };
-    edits(&odd, "components:\n- a\n", "components:\n- a\n- \"a\\\": [\\\\ # ${b} é\"\n");
+fn quotes_special_characters_and_refuses_hidden_ones() {
+    let unusual = Item { path: "a\": [\\ # ${b} é".to_owned(), target: None };
+    assert_round_trip(&unusual, "components:\n- a\n", "components:\n- a\n- \"a\\\": [\\\\ # ${b} é\"\n");
     for path in ["a\nb", "a\tb", "a\u{85}b", "a\u{2028}b", "\u{feff}"] {
         assert!(insert(b"a: b\n", &Item { path: path.to_owned(), target: None }).is_err(), "{path:?}");
     }
 }
 
 #[test]
-fn takes_a_patch_back_though_components_are_in_flow_style() {
+fn edits_patches_when_components_are_in_flow_style() {
     let before = "components: [a]\npatches:\n- path: a\n";
-    edits(&patch(), before, &format!("{before}{}\n", patch().lines().join("\n")));
+    assert_round_trip(&patch(), before, &format!("{before}{}\n", patch().lines().join("\n")));
+}
+
+#[test]
+fn appends_a_patch_to_a_flow_list() {
+    let entry = format_flow_entry(None, &patch().value(), false);
+    for (before, after) in [
+        ("patches: []\n", "patches: [NEW]\n"),
+        ("patches: [ ] # none", "patches: [NEW ] # none"),
+        ("patches: [ # none\n]\n", "patches: [NEW # none\n]\n"),
+        ("patches:\n  []\na: b\n", "patches:\n  [NEW]\na: b\n"),
+        ("patches: [ {path: 'a,]'} ]\n", "patches: [ {path: 'a,]'}, NEW ]\n"),
+        ("patches: [{path: a},]\n", "patches: [{path: a}, NEW,]\n"),
+        ("patches: [\n  {path: a} # why\n]\n", "patches: [\n  {path: a}, # why\n  NEW\n]\n"),
+        ("patches: [\r\n  {path: a},\r\n]\r\n", "patches: [\r\n  {path: a},\r\n  NEW,\r\n]\r\n"),
+    ] {
+        assert_round_trip(&patch(), before, &after.replace("NEW", &entry));
+    }
+}
+
+#[test]
+fn a_json_kustomization_stays_json() {
+    let edited = insert(br#"{"patches": [{"path": "a"}]}"#, &patch()).unwrap();
+    assert_eq!(serde_json::from_slice::<Value>(&edited).unwrap()["patches"][1], patch().value());
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The laws of the edit, over generated kustomizations as odd as people write them.
+//! Property tests of inserting and removing items, on generated kustomizations with unusual formatting.
 
 use proptest::prelude::*;
 use proptest::sample::select;
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::*;
 
-/// List elements, as lines behind the indentation.
+/// The lines of list items, without indentation.
 const ELEMENTS: &[&[&str]] = &[
     &["- a"],
     &["-   \"é # x\"   # ü"],
@@ -30,7 +30,7 @@ const ELEMENTS: &[&[&str]] = &[
     &["# why", "- a", "", "# - b"],
     &["- a", "   # deep", "", "  # apart"],
 ];
-/// Values that are no block list, behind the colon.
+/// Values other than block lists. The first line follows the colon.
 const VALUES: &[&[&str]] = &[
     &[" é"],
     &[""],
@@ -46,8 +46,8 @@ const VALUES: &[&[&str]] = &[
     &[" []"],
     &[" ~"],
 ];
-/// What stands between fields.
-const BETWEEN: &[&[&str]] = &[
+/// Lines between two fields.
+const SEPARATORS: &[&[&str]] = &[
     &[],
     &[],
     &[""],
@@ -58,10 +58,10 @@ const BETWEEN: &[&[&str]] = &[
     &["", "", "   "],
     &["", "#- x", "", "# y"],
 ];
-/// What stands at the top.
-const TOPS: &[&[&str]] = &[&[], &[], &["---"], &["# é", "---", ""], &["", "# c"], &["%YAML 1.1", "---"]];
-/// What stands at the end.
-const ENDS: &[&[&str]] = &[
+/// Lines before the first field.
+const HEADERS: &[&[&str]] = &[&[], &[], &["---"], &["# é", "---", ""], &["", "# c"], &["%YAML 1.1", "---"]];
+/// Lines after the last field.
+const FOOTERS: &[&[&str]] = &[
     &[],
     &[],
     &["..."],
@@ -74,9 +74,9 @@ const ENDS: &[&[&str]] = &[
     &["", "  # - off", "", "  # deep", "..."],
 ];
 /// Keys that may hold the lists leeward edits.
-const EDITED: &[&str] = &["components", "Components", "'components'", "patches", "\"patches\"", "PATCHES"];
+const EDITED_KEYS: &[&str] = &["components", "Components", "'components'", "patches", "\"patches\"", "PATCHES"];
 
-/// Returns a field: its lines with a key and, mostly, a block list.
+/// Generates the lines of a field. Most values are block lists.
 fn field(key: &'static str) -> BoxedStrategy<Vec<String>> {
     let list = (0..5_usize, prop::collection::vec(select(ELEMENTS), 1..4)).prop_map(move |(indent, elements)| {
         let lines = elements.concat().into_iter().map(|line| format!("{:indent$}{line}", ""));
@@ -93,17 +93,17 @@ fn field(key: &'static str) -> BoxedStrategy<Vec<String>> {
 /// Returns the lines of a kustomization.
 fn body() -> impl Strategy<Value = Vec<String>> {
     let others = prop::sample::subsequence(vec!["resources", "namespace", "images", "\"labels\"", "x"], 0..4);
-    let edited = prop::sample::subsequence(EDITED.to_vec(), 0..3);
+    let edited = prop::sample::subsequence(EDITED_KEYS.to_vec(), 0..3);
     let keys = (others, edited).prop_map(|(others, edited)| [others, edited].concat()).prop_shuffle();
     keys.prop_flat_map(|keys| {
-        let fields: Vec<_> = keys.into_iter().map(|key| (field(key), select(BETWEEN))).collect();
-        (select(TOPS), fields, select(ENDS), prop_oneof![6 => Just(0_usize), 1 => Just(2_usize)])
+        let fields: Vec<_> = keys.into_iter().map(|key| (field(key), select(SEPARATORS))).collect();
+        (select(HEADERS), fields, select(FOOTERS), prop_oneof![6 => Just(0_usize), 1 => Just(2_usize)])
     })
     .prop_map(|(top, fields, end, indent)| {
-        let own = |lines: &[&str]| lines.iter().map(|&line| line.to_owned()).collect::<Vec<_>>();
-        let fields = fields.into_iter().flat_map(|(field, between)| [field, own(between)].concat());
+        let to_owned_lines = |lines: &[&str]| lines.iter().map(|&line| line.to_owned()).collect::<Vec<_>>();
+        let fields = fields.into_iter().flat_map(|(field, between)| [field, to_owned_lines(between)].concat());
         let fields = fields.map(|line| if line.is_empty() { line } else { format!("{:indent$}{line}", "") });
-        own(top).into_iter().chain(fields).chain(own(end)).collect()
+        to_owned_lines(top).into_iter().chain(fields).chain(to_owned_lines(end)).collect()
     })
 }
 
@@ -122,27 +122,26 @@ fn kustomization() -> impl Strategy<Value = String> {
     })
 }
 
-/// Returns an item to insert; `n` tells two apart.
-fn item(list: &str, n: usize) -> Item {
+/// Returns an item for `list` whose path contains `number`.
+fn item(list: &str, number: usize) -> Item {
     if list == "components" {
-        return Item { path: format!("recovery/incident-{n}"), target: None };
+        return Item { path: format!("recovery/incident-{number}"), target: None };
     }
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
         version: Some("v1".to_owned()),
         kind: "PerconaXtraDBCluster".to_owned(),
-        name: format!("^db-{n}$"),
-        namespace: (n == 1).then(|| "^pxc$".to_owned()),
+        name: format!("^db-{number}$"),
+        namespace: (number == 1).then(|| "^pxc$".to_owned()),
     };
-    Item { path: format!("recovery/incident-{n}/backup-patch.yaml"), target: Some(target) }
+    Item { path: format!("recovery/incident-{number}/backup-patch.yaml"), target: Some(target) }
 }
 
-/// Returns the value of a kustomization.
 fn value(text: &[u8]) -> Value {
     yaml::documents(str::from_utf8(text).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
 }
 
-/// Returns the value with an item's last in its list.
+/// Returns the value of `before` with `item` appended to its list.
 fn expected(before: &[u8], item: &Item) -> Value {
     let mut value = value(before);
     let fields = value.as_object_mut().unwrap();
@@ -159,12 +158,13 @@ proptest! {
     #![proptest_config(ProptestConfig { failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn inserts_bytes_that_say_the_item_and_takes_exactly_them_back(text in kustomization()) {
+    fn insertion_only_adds_bytes_and_removal_restores_the_file(text in kustomization()) {
         for list in ["components", "patches"] {
-            let (before, item) = (text.as_bytes(), item(list, 1));
+            let before = text.as_bytes();
+            let item = item(list, 1);
             let Ok(after) = insert(before, &item) else { continue };
-            let front = before.iter().zip(&after).take_while(|(b, a)| b == a).count();
-            prop_assert!(after.ends_with(&before[front..]) && after.len() > before.len());
+            let prefix_length = before.iter().zip(&after).take_while(|(b, a)| b == a).count();
+            prop_assert!(after.ends_with(&before[prefix_length..]) && after.len() > before.len());
             prop_assert_eq!(value(&after), expected(before, &item));
             prop_assert_eq!(insert(&after, &item).unwrap(), after.clone());
             let restored = take_back(&after, &item.path).unwrap().unwrap();
@@ -173,18 +173,18 @@ proptest! {
     }
 
     #[test]
-    fn takes_two_items_back_in_any_order(text in kustomization(), lists in select(&[
+    fn removes_two_items_in_any_order(text in kustomization(), lists in select(&[
         ["components", "components"], ["patches", "patches"],
         ["components", "patches"], ["patches", "components"],
     ][..])) {
         let items = [item(lists[0], 1), item(lists[1], 2)];
-        let Ok(both) = insert(text.as_bytes(), &items[0]).and_then(|one| insert(&one, &items[1])) else { return Ok(()) };
+        let Ok(both) = insert(text.as_bytes(), &items[0]).and_then(|with_one| insert(&with_one, &items[1])) else { return Ok(()) };
         for (first, second) in [(&items[0], &items[1]), (&items[1], &items[0])] {
-            let one = take_back(&both, &first.path).unwrap().unwrap();
+            let with_one = take_back(&both, &first.path).unwrap().unwrap();
             let alone = insert(text.as_bytes(), second).unwrap();
-            prop_assert_eq!(String::from_utf8_lossy(&one), String::from_utf8_lossy(&alone));
-            let none = take_back(&one, &second.path).unwrap().unwrap();
-            prop_assert_eq!(String::from_utf8_lossy(&none), text.as_str());
+            prop_assert_eq!(String::from_utf8_lossy(&with_one), String::from_utf8_lossy(&alone));
+            let restored = take_back(&with_one, &second.path).unwrap().unwrap();
+            prop_assert_eq!(String::from_utf8_lossy(&restored), text.as_str());
         }
     }
 
@@ -196,7 +196,7 @@ proptest! {
     }
 }
 
-/// The laws say nothing about refused files: most generated ones have to be accepted.
+/// The properties above skip refused files, so they only mean something if most files are accepted.
 #[test]
 fn accepts_most_generated_files() {
     let mut runner = TestRunner::deterministic();

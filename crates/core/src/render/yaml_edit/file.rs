@@ -1,0 +1,116 @@
+//! Changes values in a YAML file that may have many documents.
+//!
+//! An edit reads and checks only its own document, so editing all documents takes time linear in the size of the file.
+
+#[cfg(test)]
+mod tests;
+
+use serde_json::{Value, json};
+
+use super::diff::{KeyRename, edit_document};
+use super::{encode_like, lines, parses_to};
+use crate::kustomize::encoding;
+use crate::model::yaml;
+
+/// A YAML file that is being edited.
+pub struct YamlFile {
+    original: Vec<u8>,
+    /// The value of each document that is not empty.
+    values: Vec<Value>,
+    /// The text of each of `values`. Together they are the whole file.
+    texts: Vec<String>,
+}
+
+impl YamlFile {
+    /// Returns `None` if the file is not valid YAML, or if its documents cannot be told apart.
+    pub fn parse(bytes: &[u8]) -> Option<Self> {
+        let text = encoding::text(bytes).ok()?;
+        let values = yaml::documents(&text).ok()?;
+        let texts = split_documents(&text);
+        (texts.len() == values.len()).then(|| Self { original: bytes.to_vec(), values, texts })
+    }
+
+    /// Returns the current value of each document that is not empty.
+    pub fn documents(&self) -> &[Value] {
+        &self.values
+    }
+
+    /// Gives the document at `index` a new value by editing only the entries that differ.
+    ///
+    /// Returns `None` and changes nothing if that is not possible, for example because an alias would change too.
+    #[must_use]
+    pub fn set_document(&mut self, index: usize, value: Value, renames: &[KeyRename]) -> Option<()> {
+        let edited = edit_document(self.texts.get(index)?, &self.values[index], &value, renames)?;
+        if !parses_to(&edited, &value) {
+            return None;
+        }
+
+        self.texts[index] = edited;
+        self.values[index] = value;
+        Some(())
+    }
+
+    /// Returns the edited file in its original encoding, or `None` if it does not parse to [`Self::documents`].
+    pub fn to_bytes(&self) -> Option<Vec<u8>> {
+        let text = self.texts.concat();
+        (yaml::documents(&text).ok()? == self.values).then(|| encode_like(&self.original, &text))
+    }
+}
+
+/// Splits a file at `---`. The text of an empty document is joined to that of a neighbour.
+fn split_documents(text: &str) -> Vec<String> {
+    let mut documents = Vec::new();
+    let mut current = String::new();
+    let mut has_content = false;
+
+    for line in text.split_inclusive('\n') {
+        if lines::is_document_start(line) {
+            if has_content {
+                documents.push(std::mem::take(&mut current));
+            }
+            has_content = lines::is_content(&line[3..]);
+        } else if !lines::is_document_marker(line) && !matches!(line.trim(), "null" | "~") {
+            has_content |= lines::is_content(line);
+        }
+        current.push_str(line);
+    }
+
+    match documents.last_mut() {
+        Some(last) if !has_content => last.push_str(&current),
+        _ => documents.push(current),
+    }
+    documents
+}
+
+/// Makes the same changes to `target` that turn `before` into `after`, and leaves its other values alone.
+///
+/// This carries a change of a built object back to its source file, which lacks the values that patches add.
+/// A list whose length changes is replaced as a whole. Returns `None` if `target` has an incompatible structure.
+#[must_use]
+pub fn apply_difference(target: &mut Value, before: &Value, after: &Value) -> Option<()> {
+    match (before, after) {
+        _ if before == after => {}
+        (Value::Object(before), Value::Object(after)) => {
+            let fields = target.as_object_mut()?;
+            fields.retain(|key, _| after.contains_key(key) || !before.contains_key(key));
+            for (key, new) in after {
+                match before.get(key) {
+                    Some(old) if old == new => {}
+                    Some(old) => apply_difference(fields.entry(key).or_insert_with(|| json!({})), old, new)?,
+                    None => {
+                        fields.insert(key.clone(), new.clone());
+                    }
+                }
+            }
+        }
+        (Value::Array(before), Value::Array(after)) if before.len() == after.len() => {
+            for (index, (old, new)) in before.iter().zip(after).enumerate() {
+                if old != new {
+                    apply_difference(target.get_mut(index)?, old, new)?;
+                }
+            }
+        }
+        _ => target.clone_from(after),
+    }
+    Some(())
+}

@@ -1,0 +1,38 @@
+//! Edits a user's YAML file in place, keeping its comments, indentation, line endings and encoding.
+//!
+//! There are two entry points:
+//! - [`YamlFile`] changes any values, for example in a manifest.
+//! - [`insert_item`] and [`remove_item`] add an entry to a kustomization, and later remove exactly those bytes.
+//!
+//! Both locate entries with `outline` and change their text with `editor`. The outline is not a full YAML parser and can
+//! be wrong, so every result is parsed and compared with the expected value. If they differ, the edit is refused.
+
+mod diff;
+mod editor;
+mod file;
+mod kustomization;
+mod lines;
+mod outline;
+mod write;
+
+pub use diff::KeyRename;
+pub use file::{YamlFile, apply_difference};
+pub use kustomization::{Item, PatchTarget, insert, take_back};
+pub(super) use write::write_document;
+
+use serde_json::Value;
+
+use crate::kustomize::encoding;
+use crate::model::yaml;
+
+/// Returns whether `text` is a single document with the value `expected`.
+fn parses_to(text: &str, expected: &Value) -> bool {
+    yaml::documents(text).is_ok_and(|documents| documents == std::slice::from_ref(expected))
+}
+
+/// Encodes `text` with the encoding and the byte order mark of the file `original`.
+fn encode_like(original: &[u8], text: &str) -> Vec<u8> {
+    let utf8_mark = "\u{feff}".as_bytes();
+    let mark = if original.starts_with(utf8_mark) { utf8_mark } else { &[] };
+    [mark, &encoding::encoded_like(original, text)].concat()
+}
