@@ -1,6 +1,7 @@
-//! Copies of backups as a script for a shell, which rclone and kubectl run: data first, the object that marks a backup
-//! complete last, then the manifest that restores the copy. Never run by leeward. Must never hold a key: the script reads
-//! them when it runs.
+//! Renders a shell script that copies backups to another storage with rclone and kubectl. The user runs it, not leeward.
+//!
+//! The script copies the data first and the object that marks a backup as complete last. It then writes a manifest that
+//! restores the copy. It contains no access keys, but reads them when it runs.
 
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -9,20 +10,21 @@ use super::restore::restore_name;
 use super::template;
 use crate::model::target::SecretKey;
 
-/// All that a script copies.
+/// The input of the script's template.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+// RENAME: CopyScript
 pub struct Copies {
     /// `NAMESPACE/NAME`, for a comment.
     pub cluster: String,
-    /// What `--copy-to` named, for a comment.
+    /// The value of `--copy-to`, for a comment.
     pub target: String,
     pub namespace: String,
-    /// The context and the kubeconfig that this run used; empty where none was named.
+    /// The context and the kubeconfig of this run. Each is empty unless the user specified it.
     pub context: String,
     pub kubeconfig: String,
     /// The local folder for the restore manifests.
     pub restores: String,
-    /// What stays where it is, and why.
+    /// One message for each item that is not copied, with the reason.
     pub left_out: Vec<String>,
     /// The storages. The one that copies go to is called `TO`.
     pub remotes: Vec<Remote>,
@@ -30,20 +32,21 @@ pub struct Copies {
     pub binlogs: Vec<BinlogCopy>,
 }
 
-/// A storage as rclone reaches it.
+/// The rclone settings for a storage.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+// RENAME: RcloneRemote
 pub struct Remote {
-    /// Capitals, digits and `_`: it is part of variables.
+    /// Only capitals, digits and `_`, because it becomes part of environment variable names.
     pub name: String,
-    /// What rclone calls this kind of server.
+    /// rclone's name for this kind of S3 server.
     pub provider: &'static str,
     pub endpoint: String,
     pub region: String,
-    /// The Secret with the keys; empty: the keys or the role of whoever runs the script.
+    /// The Secret with the access keys. If empty, the script uses the credentials of its environment.
     pub secret: String,
-    /// Whose certificates are trusted beside those of the machine.
+    /// A CA bundle to trust in addition to the system's.
     pub ca: Option<SecretKey>,
-    /// Whether any certificate is.
+    /// Whether TLS verification is off.
     pub trusts_any: bool,
 }
 
@@ -53,12 +56,12 @@ pub struct BackupCopy {
     /// The Backup object.
     pub backup: String,
     pub uid: String,
-    /// The storage that has it.
+    /// The name of the remote that holds the backup.
     pub remote: String,
     /// `BUCKET/PREFIX` that holds its objects.
     pub from: String,
     pub to: Destinations,
-    /// What its objects begin with.
+    /// The common prefix of the backup's object names.
     pub name: String,
 }
 
@@ -84,20 +87,22 @@ pub struct Destinations {
     pub legacy_manifest: String,
 }
 
-/// Where a copy lies, as a restore needs it.
+/// The location of a copy, for the `backupSource` of a restore.
 #[derive(Debug, Clone, Serialize)]
+// RENAME: RestoreSource
 pub struct Source {
     /// The context and the API server of the cluster that the data belongs to.
     pub server: String,
     pub verifies_tls: bool,
-    /// The `s3` block, its bucket with the prefix.
+    /// The `s3` settings. The bucket includes the prefix.
     pub s3: Map<String, Value>,
 }
 
 /// Returns the script.
 ///
 /// # Errors
-/// Fails on a text that fits no comment.
+/// Fails if a value for a comment contains a control character.
+// RENAME: render_copy_script
 pub fn script(copies: &Copies) -> anyhow::Result<String> {
     Ok(String::from_utf8(template::render("copy.sh.j2", copies)?)?)
 }
@@ -105,15 +110,15 @@ pub fn script(copies: &Copies) -> anyhow::Result<String> {
 /// Returns the manifest that restores a copy of a Backup.
 ///
 /// # Errors
-/// Fails on a text that fits no comment.
+/// Fails if a value for a comment contains a control character.
+// RENAME: render_copy_restore
 pub fn restore(
     (namespace, cluster): (&str, &str),
     backup: &str,
     (source, name): (&Source, &str),
 ) -> anyhow::Result<String> {
-    /// What the template is given.
     #[derive(Serialize)]
-    struct Context<'a> {
+    struct RestoreContext<'a> {
         backup: &'a str,
         name: String,
         namespace: &'a str,
@@ -124,21 +129,21 @@ pub fn restore(
     }
     let destination = format!("s3://{}/{name}", source.s3.get("bucket").and_then(Value::as_str).unwrap_or_default());
     let name = restore_name("copy", cluster, &format!("{namespace}/{backup}"));
-    let context = Context { backup, name, namespace, cluster, destination, source };
+    let context = RestoreContext { backup, name, namespace, cluster, destination, source };
     Ok(String::from_utf8(template::render("restore-copy.yaml.j2", &context)?)?)
 }
 
 /// Returns the part of a manifest that restores with the copied binlogs of a storage.
 ///
 /// # Errors
-/// Fails on a text that fits no comment.
+/// Fails if a value for a comment contains a control character.
+// RENAME: render_pitr_section
 pub fn pitr(storage: &str, source: &Source) -> anyhow::Result<String> {
-    /// What the template is given.
     #[derive(Serialize)]
-    struct Context<'a> {
+    struct PitrContext<'a> {
         storage: &'a str,
         #[serde(flatten)]
         source: &'a Source,
     }
-    Ok(String::from_utf8(template::render("restore-binlogs.yaml.j2", &Context { storage, source })?)?)
+    Ok(String::from_utf8(template::render("restore-binlogs.yaml.j2", &PitrContext { storage, source })?)?)
 }

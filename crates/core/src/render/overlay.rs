@@ -1,5 +1,6 @@
-//! The overlay of one cluster: the files of its folder and the item that activates them.
-//! Pure: a cluster as the method sees it in, bytes out; which method proves is decided by who can build.
+//! Renders the overlay of one cluster: the files in its folder, and the kustomization entry that activates them.
+//!
+//! The caller chooses the activation method, by building the result of each and checking it against the plan.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +15,8 @@ use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::plan::Change;
 
-/// The files that an overlay may have; nothing else in its folder is leeward's.
+/// The files that an overlay may have. Any other file in its folder belongs to the user.
+// RENAME: OVERLAY_FILES
 pub const FILES: [&str; 3] = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"];
 
 /// How the overlay takes effect (docs/architecture.md "The overlay").
@@ -30,48 +32,52 @@ pub enum ActivationMethod {
 /// The overlay of one cluster.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Overlay {
-    /// Its files.
     pub files: BTreeMap<RepoPath, Vec<u8>>,
-    /// What goes into the root's kustomization.
+    /// The entry to add to the root's kustomization.
     pub item: Item,
 }
 
-/// Where an overlay lies and for whom it is.
+/// The location of an overlay and the cluster that it patches.
+// RENAME: OverlayPlacement
 pub struct Site<'a> {
     /// The folder of the root.
     pub root: &'a RepoPath,
     /// The folder of the overlay.
     pub folder: &'a RepoPath,
-    /// The cluster's name for people.
+    /// The cluster's name as it appears in comments.
+    // RENAME: cluster_name
     pub shown: &'a str,
     /// The patch target that selects the cluster.
     pub target: PatchTarget,
 }
 
-/// Returns the overlay for a cluster as the method sees it.
+/// Renders an overlay. `cluster` is the cluster at the point of the build where `method` applies the patch.
 ///
 /// # Errors
-/// Fails where a change has no subject in the cluster as seen, or a text cannot be written.
+/// Fails if a change does not apply to `cluster`, or if a template rejects a value.
+// RENAME: render_overlay
 pub fn render(
-    site: &Site,
+    placement: &Site,
     incident: &Incident,
     changes: &[Change],
-    seen: &Cluster,
+    cluster: &Cluster,
     method: ActivationMethod,
 ) -> anyhow::Result<Overlay> {
-    let target = site.target.clone();
-    let patch = patch::patch(incident, changes, seen, site.shown)?;
-    let kept = template::render("incident.yaml.j2", &json!({"i": incident}))?;
-    let mut files =
-        BTreeMap::from([(site.folder.join("backup-patch.yaml")?, patch), (site.folder.join("incident.yaml")?, kept)]);
-    let relative = site.folder.below(site.root).unwrap_or_default().to_owned();
+    let target = placement.target.clone();
+    let patch = patch::patch(incident, changes, cluster, placement.shown)?;
+    let record = template::render("incident.yaml.j2", &json!({"i": incident}))?;
+    let mut files = BTreeMap::from([
+        (placement.folder.join("backup-patch.yaml")?, patch),
+        (placement.folder.join("incident.yaml")?, record),
+    ]);
+    let relative = placement.folder.below(placement.root).unwrap_or_default().to_owned();
     let item = match method {
         ActivationMethod::Component => {
             let context = json!({
-                "id": incident.id, "stage": incident.stage, "cluster": site.shown, "patch": "backup-patch.yaml", "target": target,
+                "id": incident.id, "stage": incident.stage, "cluster": placement.shown, "patch": "backup-patch.yaml", "target": target,
             });
             let kustomization = template::render("overlay-kustomization.yaml.j2", &context)?;
-            files.insert(site.folder.join("kustomization.yaml")?, kustomization);
+            files.insert(placement.folder.join("kustomization.yaml")?, kustomization);
             Item { path: relative, target: None }
         }
         ActivationMethod::Append => Item { path: format!("{relative}/backup-patch.yaml"), target: Some(target) },
@@ -79,20 +85,17 @@ pub fn render(
     Ok(Overlay { files, item })
 }
 
-/// Returns what selects the carrier; kustomize anchors the name and takes it for a regular expression.
+/// Returns the target that selects `object`. kustomize reads the name and namespace as anchored regular expressions.
 pub fn patch_target(object: &ObjectId) -> PatchTarget {
-    // Variables of Flux are still part of names.
-    let is_special = |c: char| matches!(c, '.' | '$' | '{' | '}');
-    let escaped = |text: &str| -> String {
-        text.chars().flat_map(|c| is_special(c).then_some('\\').into_iter().chain([c])).collect()
-    };
+    // Names may still contain Flux variables such as `${NAME}`.
+    let escape = |text: &str| text.replace('.', r"\.").replace('$', r"\$").replace('{', r"\{").replace('}', r"\}");
     PatchTarget {
         group: object.group.clone(),
         // An upgrade of the operator to 1.12 changes `v1-11-0` to `v1`: the patch has to go on matching.
         version: Some(object.version.clone()).filter(|version| version == "v1"),
         kind: object.kind.clone(),
-        name: escaped(&object.name),
-        namespace: object.namespace.as_deref().map(escaped),
+        name: escape(&object.name),
+        namespace: object.namespace.as_deref().map(escape),
     }
 }
 
@@ -111,7 +114,8 @@ pub fn lenient_patch_target(object: &ObjectId) -> PatchTarget {
 /// Returns a kustomization that lists files of its folder.
 ///
 /// # Errors
-/// Fails where a text cannot be written.
+/// Fails if the template rejects a value.
+// RENAME: render_new_kustomization
 pub fn created_kustomization(resources: &[String]) -> anyhow::Result<Vec<u8>> {
     template::render("created-kustomization.yaml.j2", &json!({"resources": resources}))
 }

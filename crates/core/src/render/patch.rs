@@ -1,5 +1,7 @@
-//! Changes → the steps of a JSON 6902 patch, each with the reason a reviewer needs. Indices and `test` values come from
-//! the cluster as the patch will see it (a probe build), never from the final build (docs/architecture.md "The overlay").
+//! Renders the planned changes of a cluster as a JSON 6902 patch, with comments that explain each step to a reviewer.
+//!
+//! List indices and `test` values come from a partial build that stops where kustomize applies the patch. The final
+//! build cannot be used, because later steps may change these values. See "The overlay" in docs/architecture.md.
 
 mod storage;
 
@@ -15,20 +17,19 @@ use crate::model::object::below;
 use crate::plan::{Change, StorageRole};
 
 /// The path of an operation that changes nothing.
+// RENAME: NO_OP_PATH
 pub const IDLE: &str = "/kind";
 
-/// A group of operations with one reason.
+/// Operations that share one explanatory comment.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-struct Step {
-    /// Why, for the reviewer.
+struct PatchStep {
     comment: String,
-    /// The operations.
-    ops: Vec<Op>,
+    ops: Vec<PatchOperation>,
 }
 
 /// One operation; `kind` says which part of the template writes it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-struct Op {
+struct PatchOperation {
     /// `test`, `replace`, `add`, `remove`, `add-s3`, `add-volume`, `add-retention`, `replace-retention`.
     kind: &'static str,
     /// JSON pointer.
@@ -37,44 +38,55 @@ struct Op {
     value: Value,
 }
 
-/// Returns `backup-patch.yaml` for a cluster as the patch will see it.
+/// Renders `backup-patch.yaml`. `cluster` is the cluster at the point of the build where the patch is applied.
 ///
 /// # Errors
-/// Refuses a change whose subject the patch will not see.
-pub fn patch(incident: &Incident, changes: &[Change], seen: &Cluster, shown: &str) -> anyhow::Result<Vec<u8>> {
-    let mut pen = Pen { seen, block: &seen.carrier.block, made: Vec::new() };
-    let steps: Vec<Step> = changes.iter().map(|change| pen.step(incident, change)).collect::<anyhow::Result<_>>()?;
-    let mut steps = joined(steps);
+/// Refuses to move a schedule that `cluster` lacks, or to add a storage that the template cannot write.
+// RENAME: render_backup_patch
+pub fn patch(
+    incident: &Incident,
+    changes: &[Change],
+    cluster: &Cluster,
+    cluster_name: &str,
+) -> anyhow::Result<Vec<u8>> {
+    let mut builder = PatchBuilder { cluster, spec_pointer: &cluster.carrier.block, created_parents: Vec::new() };
+    let steps: Vec<PatchStep> =
+        changes.iter().map(|change| builder.build_step(incident, change)).collect::<anyhow::Result<_>>()?;
+    let mut steps = merge_steps(steps);
     if steps.is_empty() {
-        steps.push(idle(seen));
+        steps.push(no_op_step(cluster));
     }
     let context = json!({
         "id": incident.id,
         "stage": incident.stage,
-        "summary": summary(incident, shown),
+        "summary": summary(incident, cluster_name),
         "steps": steps,
     });
     template::render("backup-patch.yaml.j2", &context)
 }
 
 /// Returns one line that says what the file does.
-fn summary(incident: &Incident, shown: &str) -> String {
-    let from = failed(incident);
+fn summary(incident: &Incident, cluster_name: &str) -> String {
+    let from = describe_failed_storage(incident);
     match incident.action {
-        Action::Failover => format!("backups of {shown} go to {} while {from} is down", incident.to.target),
-        Action::Buffer => format!("backups of {shown} go to volumes of {} while {from} is down", incident.to.target),
-        Action::Rotate if incident.stage == Stage::Failback => format!("{shown} has its old keys for {from} again"),
-        Action::Rotate if incident.to.target.is_empty() => format!("{shown} takes up new keys for {from}"),
-        Action::Rotate => format!("{shown} takes its keys for {from} from Secret {}", incident.to.target),
-        Action::Move if incident.has_moved() => {
-            format!("backups of {shown} go to {}, not to {from}", incident.to.target)
+        Action::Failover => format!("backups of {cluster_name} go to {} while {from} is down", incident.to.target),
+        Action::Buffer => {
+            format!("backups of {cluster_name} go to volumes of {} while {from} is down", incident.to.target)
         }
-        Action::Move => format!("{shown} gets storage {} beside {from}; nothing moves yet", incident.to.target),
+        Action::Rotate if incident.stage == Stage::Failback => {
+            format!("{cluster_name} has its old keys for {from} again")
+        }
+        Action::Rotate if incident.to.target.is_empty() => format!("{cluster_name} takes up new keys for {from}"),
+        Action::Rotate => format!("{cluster_name} takes its keys for {from} from Secret {}", incident.to.target),
+        Action::Move if incident.has_moved() => {
+            format!("backups of {cluster_name} go to {}, not to {from}", incident.to.target)
+        }
+        Action::Move => format!("{cluster_name} gets storage {} beside {from}; nothing moves yet", incident.to.target),
     }
 }
 
-/// Returns what failed, for people: the endpoint, or the storage where it has none.
-fn failed(incident: &Incident) -> String {
+/// Returns the endpoint of the failed storages, or their names if they have none.
+fn describe_failed_storage(incident: &Incident) -> String {
     if incident.from.endpoint.contains('.') {
         incident.from.endpoint.clone()
     } else {
@@ -83,41 +95,44 @@ fn failed(incident: &Incident) -> String {
 }
 
 /// Returns a step that changes nothing, since kustomize refuses a patch without operations.
-fn idle(seen: &Cluster) -> Step {
+fn no_op_step(cluster: &Cluster) -> PatchStep {
     let comment = "The manifests say all of it: stage cleanup removes this overlay.".to_owned();
-    Step { comment, ops: vec![Op { kind: "test", path: IDLE.to_owned(), value: json!(seen.carrier.object.kind) }] }
+    PatchStep {
+        comment,
+        ops: vec![PatchOperation { kind: "test", path: IDLE.to_owned(), value: json!(cluster.carrier.object.kind) }],
+    }
 }
 
-/// Joins neighbours that have one reason.
-fn joined(steps: Vec<Step>) -> Vec<Step> {
-    let mut joined: Vec<Step> = Vec::new();
+/// Merges adjacent steps that have the same comment, and drops empty steps.
+fn merge_steps(steps: Vec<PatchStep>) -> Vec<PatchStep> {
+    let mut merged: Vec<PatchStep> = Vec::new();
     for step in steps.into_iter().filter(|step| !step.ops.is_empty()) {
-        match joined.last_mut().filter(|last| last.comment == step.comment) {
+        match merged.last_mut().filter(|last| last.comment == step.comment) {
             Some(last) => last.ops.extend(step.ops),
-            None => joined.push(step),
+            None => merged.push(step),
         }
     }
-    joined
+    merged
 }
 
-/// Writes operations against a cluster as it is seen.
-struct Pen<'a> {
+/// Turns planned changes into patch operations. Paths are relative to the backup spec.
+struct PatchBuilder<'a> {
     /// The cluster as the patch will see it.
-    seen: &'a Cluster,
-    /// JSON pointer of the backup block.
-    block: &'a str,
-    /// Parents that an earlier operation made.
-    made: Vec<String>,
+    cluster: &'a Cluster,
+    /// The JSON pointer of the backup spec.
+    spec_pointer: &'a str,
+    /// The mappings that earlier operations create.
+    created_parents: Vec<String>,
 }
 
-impl Pen<'_> {
-    /// Returns the step of one change.
-    fn step(&mut self, incident: &Incident, change: &Change) -> anyhow::Result<Step> {
+impl PatchBuilder<'_> {
+    fn build_step(&mut self, incident: &Incident, change: &Change) -> anyhow::Result<PatchStep> {
         match change {
             Change::AddStorage { name, value, role } => self.add_storage(name, value, *role),
-            Change::RemoveStorage { name } => {
-                Ok(Step { comment: "No backup is there any more.".to_owned(), ops: self.remove(&["storages", name]) })
-            }
+            Change::RemoveStorage { name } => Ok(PatchStep {
+                comment: "No backup is there any more.".to_owned(),
+                ops: self.remove(&["storages", name]),
+            }),
             Change::SetStorageField { storage, field, now, .. } => {
                 Ok(self.set_storage_field(incident, storage, field, now))
             }
@@ -126,9 +141,9 @@ impl Pen<'_> {
         }
     }
 
-    /// Adds an entry of `storages`. One that the overlay of a shared base added already is replaced: its location is that
-    /// of another cluster.
-    fn add_storage(&mut self, name: &str, value: &Value, role: StorageRole) -> anyhow::Result<Step> {
+    /// Adds a storage. If the overlay of a shared base already added it, it is replaced, because its location belongs
+    /// to another cluster.
+    fn add_storage(&mut self, name: &str, value: &Value, role: StorageRole) -> anyhow::Result<PatchStep> {
         let comment = match role {
             StorageRole::Backups => {
                 "The secondary, beside the old storage: old backups keep pointing at where they are.".to_owned()
@@ -140,13 +155,12 @@ impl Pen<'_> {
                 "A buffer: the operator makes one volume per backup, so nothing else has to be mounted.".to_owned()
             }
         };
-        let mut ops = self.parents(&["storages"]);
-        ops.push(storage::add(&below(&format!("{}/storages", self.block), name), value)?);
-        Ok(Step { comment, ops })
+        let mut ops = self.create_parents(&["storages"]);
+        ops.push(storage::add_operation(&below(&format!("{}/storages", self.spec_pointer), name), value)?);
+        Ok(PatchStep { comment, ops })
     }
 
-    /// Sets a field of an existing entry.
-    fn set_storage_field(&mut self, incident: &Incident, storage: &str, field: &[String], now: &Value) -> Step {
+    fn set_storage_field(&mut self, incident: &Incident, storage: &str, field: &[String], new: &Value) -> PatchStep {
         let comment = match (incident.action, field.last().map(String::as_str)) {
             (Action::Rotate, Some("credentialsSecret")) => {
                 "The new keys come under a new Secret name; the old Secret stays while backups name it."
@@ -159,49 +173,49 @@ impl Pen<'_> {
         };
         let mut path = vec!["storages", storage];
         path.extend(field.iter().map(String::as_str));
-        let mut ops = self.parents(&path[..path.len() - 1]);
-        ops.extend(self.set(&path, now).unwrap_or_default());
-        Step { comment: format!("{comment} ({})", incident.from.storages.join(", ")), ops }
+        let mut ops = self.create_parents(&path[..path.len() - 1]);
+        ops.extend(self.set(&path, new).unwrap_or_default());
+        PatchStep { comment: format!("{comment} ({})", incident.from.storages.join(", ")), ops }
     }
 
-    /// Renames and repoints a schedule, and spells out its retention.
-    fn move_schedule(&mut self, was: &Schedule, now: &Schedule) -> anyhow::Result<Step> {
-        let position = |name: &str| self.seen.backup.schedules.iter().position(|schedule| schedule.name == name);
-        let absent = || refused(format!("schedule `{}` is not in the cluster as the patch sees it", was.name));
-        let index = position(&was.name).or_else(|| position(&now.name)).ok_or_else(absent)?;
-        let is_renamed = self.seen.backup.schedules[index].name == now.name;
+    /// Sets the name, the storage and the retention of a schedule.
+    fn move_schedule(&mut self, old: &Schedule, new: &Schedule) -> anyhow::Result<PatchStep> {
+        let position = |name: &str| self.cluster.backup.schedules.iter().position(|schedule| schedule.name == name);
+        let not_found = || refused(format!("schedule `{}` is not in the cluster as the patch sees it", old.name));
+        let index = position(&old.name).or_else(|| position(&new.name)).ok_or_else(not_found)?;
+        let is_renamed = self.cluster.backup.schedules[index].name == new.name;
         let index = index.to_string();
-        let now = &now.value;
+        let new = &new.value;
         let mut ops = Vec::new();
         if is_renamed {
-            // The overlay of a shared base moved it already: without that one, this patch must not pass for done.
-            let path = format!("{}/schedule/{index}/name", self.block);
-            ops.push(Op { kind: "test", path, value: now["name"].clone() });
+            // The overlay of a shared base already moved the schedule. This patch must fail if that overlay is removed.
+            let path = format!("{}/schedule/{index}/name", self.spec_pointer);
+            ops.push(PatchOperation { kind: "test", path, value: new["name"].clone() });
         }
         for field in ["name", "storageName"] {
-            ops.extend(self.set(&["schedule", &index, field], &now[field]).unwrap_or_default());
+            ops.extend(self.set(&["schedule", &index, field], &new[field]).unwrap_or_default());
         }
-        ops.extend(self.retention(&index, now));
-        let comment = if was.name == now["name"] {
+        ops.extend(self.set_retention(&index, new));
+        let comment = if old.name == new["name"] {
             format!(
                 "{} moves and keeps its name: retention deletes its backups on {} one by one.",
-                was.name, was.storage
+                old.name, old.storage
             )
         } else {
             format!(
                 "{} moves, under a new name: retention counts by schedule name and would delete the good backups on {}.",
-                was.name, was.storage
+                old.name, old.storage
             )
         };
-        Ok(Step { comment, ops })
+        Ok(PatchStep { comment, ops })
     }
 
     /// Sets `retention` and removes the deprecated `keep` where `retention` replaces it.
-    fn retention(&self, index: &str, now: &Value) -> Vec<Op> {
+    fn set_retention(&self, index: &str, new: &Value) -> Vec<PatchOperation> {
         let mut ops = Vec::new();
         for field in ["retention", "keep"] {
             let path = ["schedule", index, field];
-            match (self.at(&path), now.get(field)) {
+            match (self.current_value(&path), new.get(field)) {
                 (Some(_), None) => ops.extend(self.remove(&path)),
                 (_, Some(value)) => ops.extend(self.set(&path, value).unwrap_or_default()),
                 (None, None) => {}
@@ -217,8 +231,7 @@ impl Pen<'_> {
         ops
     }
 
-    /// Sets a field of `pitr`.
-    fn set_pitr(&mut self, incident: &Incident, field: &str, now: &Value) -> Step {
+    fn set_pitr(&mut self, incident: &Incident, field: &str, new: &Value) -> PatchStep {
         let comment = match (field, incident.action) {
             ("enabled", Action::Buffer) => "Volumes cannot hold binlogs: point-in-time recovery stays off until backups are on S3 again.".to_owned(),
             ("enabled", Action::Rotate) if incident.stage == Stage::Failback => {
@@ -230,55 +243,63 @@ impl Pen<'_> {
             }
             _ => "Binlogs go to the new place, beside the full backups that they follow.".to_owned(),
         };
-        let mut ops = self.parents(&["pitr"]);
-        // What the overlay of a shared base set already is said again: that one changes without this.
-        let again = || vec![Op { kind: "add", path: format!("{}/pitr/{field}", self.block), value: now.clone() }];
-        ops.extend(self.set(&["pitr", field], now).unwrap_or_else(again));
-        Step { comment, ops }
+        let mut ops = self.create_parents(&["pitr"]);
+        // Set the value even if the overlay of a shared base already did, because that overlay changes independently.
+        let set_again = || {
+            vec![PatchOperation {
+                kind: "add",
+                path: format!("{}/pitr/{field}", self.spec_pointer),
+                value: new.clone(),
+            }]
+        };
+        ops.extend(self.set(&["pitr", field], new).unwrap_or_else(set_again));
+        PatchStep { comment, ops }
     }
 
-    /// Returns the value the patch will see at a path inside the block.
-    fn at(&self, path: &[&str]) -> Option<&Value> {
-        self.seen.backup.value.pointer(&pointer(path))
+    fn current_value(&self, path: &[&str]) -> Option<&Value> {
+        self.cluster.backup.value.pointer(&pointer(path))
     }
 
-    /// Returns the operations that make a field say `now`, guarded by a test of what is there; none where it does.
-    fn set(&self, path: &[&str], now: &Value) -> Option<Vec<Op>> {
-        let path_text = format!("{}{}", self.block, pointer(path));
-        let op = |kind, value: &Value| Op { kind, path: path_text.clone(), value: value.clone() };
-        match self.at(path) {
-            Some(was) if was == now => None,
-            Some(was) => Some(vec![op("test", was), op("replace", now)]),
-            None => Some(vec![op("add", now)]),
+    /// Returns the operations that test the current value of a field and set it. Returns `None` if it is already `new`.
+    fn set(&self, path: &[&str], new: &Value) -> Option<Vec<PatchOperation>> {
+        let full_path = format!("{}{}", self.spec_pointer, pointer(path));
+        let op = |kind, value: &Value| PatchOperation { kind, path: full_path.clone(), value: value.clone() };
+        match self.current_value(path) {
+            Some(old) if old == new => None,
+            Some(old) => Some(vec![op("test", old), op("replace", new)]),
+            None => Some(vec![op("add", new)]),
         }
     }
 
-    /// Returns the operations that remove a field if there is one, guarded by a test of what is there.
-    fn remove(&self, path: &[&str]) -> Vec<Op> {
-        let path_text = format!("{}{}", self.block, pointer(path));
-        let Some(was) = self.at(path) else { return Vec::new() };
+    /// Returns the operations that test the current value of a field and remove it, if it exists.
+    fn remove(&self, path: &[&str]) -> Vec<PatchOperation> {
+        let full_path = format!("{}{}", self.spec_pointer, pointer(path));
+        let Some(old) = self.current_value(path) else { return Vec::new() };
         vec![
-            Op { kind: "test", path: path_text.clone(), value: was.clone() },
-            Op { kind: "remove", path: path_text, value: Value::Null },
+            PatchOperation { kind: "test", path: full_path.clone(), value: old.clone() },
+            PatchOperation { kind: "remove", path: full_path, value: Value::Null },
         ]
     }
 
-    /// Returns the operations that make the parents that `add` needs.
-    fn parents(&mut self, path: &[&str]) -> Vec<Op> {
+    /// Returns the operations that create the missing mappings along `path`, which `add` does not do by itself.
+    fn create_parents(&mut self, path: &[&str]) -> Vec<PatchOperation> {
         let mut ops = Vec::new();
         for length in 0..=path.len() {
-            let at = pointer(&path[..length]);
-            let is_there = self.seen.backup.value.pointer(&at).is_some_and(|value| !value.is_null());
-            if !is_there && !self.made.contains(&at) {
-                ops.push(Op { kind: "add", path: format!("{}{at}", self.block), value: json!({}) });
-                self.made.push(at);
+            let parent = pointer(&path[..length]);
+            let exists = self.cluster.backup.value.pointer(&parent).is_some_and(|value| !value.is_null());
+            if !exists && !self.created_parents.contains(&parent) {
+                ops.push(PatchOperation {
+                    kind: "add",
+                    path: format!("{}{parent}", self.spec_pointer),
+                    value: json!({}),
+                });
+                self.created_parents.push(parent);
             }
         }
         ops
     }
 }
 
-/// Returns the JSON pointer of a path.
 fn pointer(path: &[&str]) -> String {
     path.iter().fold(String::new(), |pointer, part| below(&pointer, part))
 }

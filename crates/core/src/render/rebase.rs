@@ -1,6 +1,7 @@
-//! Fits the patch of a merged overlay to schedules that were added, removed, reordered or given another retention since.
+//! Adapts the patch of a merged overlay after the user added, removed or reordered schedules, or changed a retention.
 //!
-//! The result is never committed. It shows what the overlay means, so that a later stage can render it again.
+//! The patch addresses schedules by index, so such edits break it. The adapted patch is never committed: it is built to
+//! recover the intended state, from which a later stage renders a new overlay.
 
 use serde_json::{Value, json};
 

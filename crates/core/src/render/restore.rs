@@ -1,59 +1,67 @@
-//! Restores of backups, ready to be read and applied by a person. Never applied by leeward, never written to Git.
-//! A restore names binlogs only where they are known to reach back to its backup: a hole between the two is applied without
-//! an error (docs/operator.md 12.4).
+//! Renders `PerconaXtraDBClusterRestore` manifests for the user to review and apply. leeward never applies or commits them.
+//!
+//! A restore refers to binlogs only if they are known to reach back to its backup, because the operator replays binlogs
+//! across a gap without an error (docs/operator.md 12.4).
 
 use serde::Serialize;
 
 use super::template;
 
-/// The most characters of an incident in a restore's name: the operator makes names of Jobs from it and the cluster's.
-const SHORT: usize = 10;
+/// Limits the incident id in a restore's name, because the operator joins that name and the cluster's into Job names.
+const MAX_INCIDENT_CHARS: usize = 10;
 
 /// A backup to restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// RENAME: RestoreManifest
 pub struct Restore {
-    /// What it is, for a comment.
+    /// Describes the backup in a comment.
+    #[serde(rename = "description")]
+    // RENAME: description
     pub what: String,
     /// The name of the restore.
     pub name: String,
     /// The Backup object.
     pub backup: String,
-    /// The storage of the binlogs that follow it; empty where none are known to.
+    /// The storage with the binlogs that follow the backup. Empty if none are known.
     pub binlogs: String,
-    /// Why there are none, for a comment.
+    /// Explains in a comment why `binlogs` is empty.
+    #[serde(rename = "no_binlogs_reason")]
+    // RENAME: no_binlogs_reason
     pub why: String,
 }
 
-/// Returns the name of a restore: which of the two, of what incident, and a checksum of the Backup, so that no two share one.
-pub fn restore_name(which: &str, incident: &str, backup: &str) -> String {
-    let short: String = incident.chars().take(SHORT).collect();
+/// Returns `restore-LABEL-INCIDENT-CHECKSUM`. The checksum of the Backup's name keeps the names of restores distinct.
+pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
+    let short_id: String = incident.chars().take(MAX_INCIDENT_CHARS).collect();
     let checksum = crc32fast::hash(backup.as_bytes()) >> 12;
-    format!("restore-{which}-{}-{checksum:05x}", short.trim_end_matches('-'))
+    format!("restore-{label}-{}-{checksum:05x}", short_id.trim_end_matches('-'))
 }
 
-/// Returns restores of a cluster as one file, all but the first with a mark before each line: who applies the file as it is
-/// starts one restore.
+/// Renders the restores of a cluster as one file. All but the first are commented out, so applying it starts only one.
 ///
 /// # Errors
-/// Fails on a text that fits no comment.
+/// Fails if a value for a comment contains a line break or another control character.
+// RENAME: render_restores
 pub fn restores(cluster: &str, namespace: &str, restores: &[Restore]) -> anyhow::Result<Vec<u8>> {
-    /// What the template is given.
     #[derive(Serialize)]
-    struct Context<'a> {
-        /// The cluster.
+    struct RestoresContext<'a> {
         cluster: &'a str,
-        /// Its namespace.
         namespace: &'a str,
-        /// The restores.
         restores: &'a [Restore],
     }
-    let file = String::from_utf8(template::render("restore.yaml.j2", &Context { cluster, namespace, restores })?)?;
-    let mut documents = 0;
-    let marked = |line: &str| {
-        documents += usize::from(line == "---");
-        if documents > 1 { format!("# {line}\n") } else { format!("{line}\n") }
-    };
-    Ok(file.lines().map(marked).collect::<String>().into_bytes())
+    let file =
+        String::from_utf8(template::render("restore.yaml.j2", &RestoresContext { cluster, namespace, restores })?)?;
+
+    let mut output = String::new();
+    let mut document_count = 0;
+    for line in file.lines() {
+        if line == "---" {
+            document_count += 1;
+        }
+        let prefix = if document_count > 1 { "# " } else { "" };
+        output.extend([prefix, line, "\n"]);
+    }
+    Ok(output.into_bytes())
 }
 
 #[cfg(test)]
@@ -62,15 +70,16 @@ mod tests {
 
     #[test]
     fn a_restore_names_binlogs_only_where_they_are_known_to_reach_back() {
-        let of = |binlogs: &str, why: &str| Restore {
+        let restore = |binlogs: &str, reason: &str| Restore {
             what: "the newest backup on minio-b: yes".to_owned(),
             name: restore_name("new", "minio-a-1122-with-a-long", "on"),
             backup: "on".to_owned(),
             binlogs: binlogs.to_owned(),
-            why: why.to_owned(),
+            why: reason.to_owned(),
         };
-        let file = restores("cluster1", "pxc", &[of("minio-b-binlogs", ""), of("", "no binlogs reach back")]).unwrap();
-        let want = "\
+        let file = restores("cluster1", "pxc", &[restore("minio-b-binlogs", ""), restore("", "no binlogs reach back")])
+            .unwrap();
+        let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # One restore at a time: the first is as it would be applied, the other has a mark before each line.
 ---
@@ -99,7 +108,7 @@ spec:
 #   pxcCluster: \"cluster1\"
 #   backupName: \"on\"
 ";
-        assert_eq!(String::from_utf8(file).unwrap(), want);
-        assert!(restores("c", "n", &[Restore { what: "a\nb".to_owned(), ..of("", "") }]).is_err());
+        assert_eq!(String::from_utf8(file).unwrap(), expected);
+        assert!(restores("c", "n", &[Restore { what: "a\nb".to_owned(), ..restore("", "") }]).is_err());
     }
 }

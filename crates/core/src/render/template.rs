@@ -1,7 +1,7 @@
-//! The templates of every file that leeward writes, embedded. With names ending in `.yaml.j2` every `{{ value }}`
-//! is written as a JSON scalar, which is quoted YAML, with names ending in `.sh.j2` as one word of a shell: no value can
-//! change the structure.
-//! Must never print a template error with `{:#}` or `{:?}`: those show the values.
+//! Renders the embedded templates of the files that leeward writes.
+//!
+//! Values are escaped so that they cannot change a file's structure: as JSON (which is valid YAML) in `*.yaml.j2`, and
+//! as one shell word in `*.sh.j2`. Never print a template error with `{:#}` or `{:?}`, which include the values.
 
 use std::sync::LazyLock;
 
@@ -33,7 +33,7 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(UndefinedBehavior::Strict);
     environment.set_syntax(syntax);
-    environment.add_filter("comment", comment);
+    environment.add_filter("comment", comment_filter);
     environment.set_auto_escape_callback(|name| {
         let is_script = name.ends_with(".sh.j2");
         if is_script { AutoEscape::Custom("shell".into()) } else { default_auto_escape_callback(name) }
@@ -52,24 +52,25 @@ static ENVIRONMENT: LazyLock<Environment> = LazyLock::new(|| {
 /// Returns a rendered file.
 ///
 /// # Errors
-/// Fails on a value that a template cannot take: a line break in a comment, a field that is missing.
+/// Fails if a field is missing from `context`, or if a value for a comment contains a line break.
 pub(super) fn render(name: &str, context: &impl Serialize) -> anyhow::Result<Vec<u8>> {
     let rendered =
         ENVIRONMENT.get_template(name).and_then(|template| template.render(minijinja::value::Serde(context)));
-    let text = rendered.map_err(|error| anyhow!("{} in line {}", fact(&error), error.line().unwrap_or_default()));
+    let text =
+        rendered.map_err(|error| anyhow!("{} in line {}", describe_error(&error), error.line().unwrap_or_default()));
     Ok(text.with_context(|| format!("failed to render template `{name}`"))?.into_bytes())
 }
 
-/// Returns what went wrong without the values around it.
-fn fact(error: &Error) -> String {
+/// Describes an error without the values of the context.
+fn describe_error(error: &Error) -> String {
     match (error.kind(), error.detail()) {
         (ErrorKind::InvalidOperation, Some(detail)) => detail.to_owned(),
         (kind, _) => kind.to_string(),
     }
 }
 
-/// Lets a text into a comment, where nothing can be quoted.
-fn comment(text: &str) -> Result<Value, Error> {
+/// The `comment` filter. Writes text unquoted, and rejects characters that could end the comment.
+fn comment_filter(text: &str) -> Result<Value, Error> {
     if text.chars().any(|c| c.is_control() || matches!(c, '\u{85}' | '\u{2028}' | '\u{2029}' | '\u{feff}')) {
         return Err(Error::new(
             ErrorKind::InvalidOperation,
@@ -84,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_table_is_the_folder() {
+    fn every_template_file_is_embedded() {
         let folder = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/templates")).unwrap();
         let mut files: Vec<String> = folder.map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
         files.sort();
@@ -92,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn no_template_escapes_the_quoting() {
+    fn no_template_turns_off_escaping() {
         for (name, source) in TEMPLATES {
             assert!(!source.contains("safe") && !source.contains("autoescape"), "{name}");
         }
@@ -101,8 +102,8 @@ mod tests {
     #[test]
     fn refuses_a_line_break_in_a_comment() {
         for bad in ["a\nb", "a\rb", "a\u{2028}b", "a\u{1b}[31m"] {
-            assert!(comment(bad).is_err(), "{bad:?}");
+            assert!(comment_filter(bad).is_err(), "{bad:?}");
         }
-        assert!(comment("minio-a is down: \"why\" # not").is_ok());
+        assert!(comment_filter("minio-a is down: \"why\" # not").is_ok());
     }
 }

@@ -19,7 +19,7 @@ pub struct Variables<'a> {
 }
 
 impl Variables<'_> {
-    /// Returns the changes with a variable wherever a value was taken over from one.
+    /// Returns the changes with each value that came from a variable replaced by that variable.
     pub fn restore(&self, changes: &[Change], incident: &Incident) -> Vec<Change> {
         let mut changes = changes.to_vec();
         if self.substitution.is_none() {
@@ -62,16 +62,16 @@ impl Variables<'_> {
         }
     }
 
-    fn restore_schedule(&self, was: &mut Schedule, now: &mut Schedule) {
+    fn restore_schedule(&self, old: &mut Schedule, new: &mut Schedule) {
         let schedules = self.spec["schedule"].as_array().into_iter().flatten();
-        let mut named = schedules.filter_map(|schedule| Some((schedule["name"].as_str()?, schedule)));
+        let mut by_name = schedules.filter_map(|schedule| Some((schedule["name"].as_str()?, schedule)));
         let Some((name, written)) =
-            named.find(|(name, _)| [&was.name, &now.name].contains(&&self.substitute_text(name)))
+            by_name.find(|(name, _)| [&old.name, &new.name].contains(&&self.substitute_text(name)))
         else {
             return;
         };
 
-        for schedule in [was, now] {
+        for schedule in [old, new] {
             self.restore_value(&mut schedule.value, written);
             if schedule.value["name"] == name {
                 name.clone_into(&mut schedule.name);
