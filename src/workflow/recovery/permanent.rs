@@ -325,6 +325,11 @@ fn changes_backup_spec(plan: &ClusterPlan) -> bool {
 /// Changes the backup spec of a cluster in its manifest. `before` and `after` are that spec in the build.
 fn edit_backup_spec(manifest: &mut YamlFile, id: &ClusterId, before: &Value, after: &Value) -> Option<()> {
     let index = find_cluster(manifest.documents(), id)?;
+    // JSON is often generated, and the next run of its generator would undo an edit.
+    if manifest.is_flow_document(index) {
+        return None;
+    }
+
     let mut document = manifest.documents()[index].clone();
     apply_difference(document.pointer_mut("/spec/backup")?, before, after)?;
     manifest.set_document(index, document, SCHEDULE_RENAMES)

@@ -8,6 +8,7 @@ mod tests;
 use serde_json::{Value, json};
 
 use super::diff::{KeyRename, edit_document};
+use super::outline::{Collection, CollectionStyle};
 use super::{encode_like, lines, parses_to};
 use crate::kustomize::encoding;
 use crate::model::yaml;
@@ -33,6 +34,12 @@ impl YamlFile {
     /// Returns the current value of each document that is not empty.
     pub fn documents(&self) -> &[Value] {
         &self.values
+    }
+
+    /// Returns whether the whole document at `index` is in flow style, as JSON is.
+    pub fn is_flow_document(&self, index: usize) -> bool {
+        let root = self.texts.get(index).and_then(|text| Collection::parse_root(text));
+        root.is_some_and(|root| root.style == CollectionStyle::Flow)
     }
 
     /// Gives the document at `index` a new value by editing only the entries that differ.
