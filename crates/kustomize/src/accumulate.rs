@@ -1,97 +1,98 @@
-//! One kustomization after another: resources, components, transformers, in kustomize's order.
+//! Runs a kustomization: loads its resources, then runs generators, components and transformers, in kustomize's order.
 //!
-//! Depth first. A base gets a collection of its own, a component works on its parent's.
+//! Included folders are processed depth first. A base builds its own collection of objects, while a component changes
+//! the collection of its parent.
 
 use std::cell::Cell;
 use std::sync::Arc;
 
-use super::budget::Budget;
+use super::budget::NodeBudget;
 use super::cache::Cache;
-use super::collection::Collection;
-use super::configuration::{self, Configuration};
+use super::collection::ObjectCollection;
+use super::configuration::{self, TransformerConfig};
 use super::error::{BuildError, Result, invalid, over_limit, remote};
 use super::files::{Entry, Followed};
 use super::json;
-use super::kustomization::Kustomization;
+use super::kustomization::KustomizationFile;
 use super::load::{Loader, is_in_or_below, join};
 use super::node::Node;
 use super::object::Object;
 use super::options::{Extent, Options};
-use super::remote::{is_remote, outranks_folders};
-use super::variable::{self, Variable};
-use super::version::{Version, Versions};
+use super::remote::{is_always_remote, is_remote};
+use super::variable::{self, VarEntry};
+use super::version::{Version, VersionTracker};
 
-/// The names of a kustomization file; exactly one must be there.
-const NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
+/// The allowed names of a kustomization file. A folder must contain exactly one of them.
+const FILE_NAMES: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
 
 /// A build in progress.
 pub(super) struct Accumulator<'a> {
     pub(super) loader: &'a Loader<'a>,
     pub(super) options: &'a Options,
     pub(super) cache: &'a Cache,
-    pub(super) budget: Budget<'a>,
-    pub(super) versions: &'a Versions,
-    /// Scalars that several fields share so far.
-    pub(super) shares: Cell<u32>,
+    pub(super) budget: NodeBudget<'a>,
+    pub(super) versions: &'a VersionTracker,
+    /// The last id given to a shared scalar. See `Scalar::shared_id`.
+    pub(super) last_shared_id: Cell<u32>,
     /// Folders loaded so far.
     pub(super) folders: Cell<usize>,
 }
 
-/// A kustomization and where it stands.
+/// A loaded kustomization and its location.
 #[derive(Clone)]
-pub(super) struct Target {
+pub(super) struct BuildTarget {
     /// Its folder, links resolved.
     pub(super) root: String,
-    /// The folders it was reached through, itself last.
+    /// The chain of folders that include it, ending with its own. Used to detect cycles.
     pub(super) chain: Vec<String>,
     pub(super) file: String,
-    pub(super) kustomization: Arc<Kustomization>,
+    pub(super) kustomization: Arc<KustomizationFile>,
     /// How far it is run.
     pub(super) extent: Extent,
 }
 
-/// What has been accumulated so far.
+/// The objects, configuration and variables that have been loaded so far.
 #[derive(Debug, Default)]
 pub(super) struct Accumulated {
-    pub(super) collection: Collection,
+    pub(super) collection: ObjectCollection,
     /// The transformer configuration, once there is one.
-    configuration: Option<Arc<Configuration>>,
-    pub(super) variables: Vec<Variable>,
+    configuration: Option<Arc<TransformerConfig>>,
+    pub(super) variables: Vec<VarEntry>,
 }
 
 impl Accumulated {
-    /// Takes over what a base has accumulated.
-    fn take(&mut self, base: Self, budget: &Budget<'_>) -> Result<()> {
+    /// Adds the result of a base.
+    fn add_base(&mut self, base: Self, budget: &NodeBudget<'_>) -> Result<()> {
         self.collection.append(base.collection.objects, budget.limits.objects)?;
         if let Some(incoming) = base.configuration {
-            self.configure(&incoming, budget)?;
+            self.merge_configuration(&incoming, budget)?;
         }
         variable::merge(&mut self.variables, &base.variables)
     }
 
-    /// Merges a transformer configuration.
-    fn configure(&mut self, incoming: &Arc<Configuration>, budget: &Budget<'_>) -> Result<()> {
+    fn merge_configuration(&mut self, incoming: &Arc<TransformerConfig>, budget: &NodeBudget<'_>) -> Result<()> {
         self.configuration = Some(configuration::merge(self.configuration.as_ref(), incoming, budget)?);
         Ok(())
     }
 
-    pub(super) fn configuration(&self) -> Arc<Configuration> {
+    pub(super) fn configuration(&self) -> Arc<TransformerConfig> {
         self.configuration.clone().unwrap_or_else(configuration::defaults)
     }
 }
 
 impl Accumulator<'_> {
-    /// Loads the kustomization of a folder that is reached through others.
-    pub(super) fn target(&self, root: &str, above: &[String]) -> Result<Target> {
+    /// Loads the kustomization in `root`. `parents` is the chain of folders that include it.
+    pub(super) fn load_target(&self, root: &str, parents: &[String]) -> Result<BuildTarget> {
         let limit = self.options.limits.folders;
         self.folders.set(self.folders.get() + 1);
         if self.folders.get() > limit {
-            return Err(over_limit(format!("{limit} kustomizations")).at(root));
+            return Err(over_limit(format!("{limit} kustomizations")).in_file(root));
         }
         let mut found = Vec::new();
-        for name in NAMES {
-            let place = self.loader.find(root, name)?.filter(|place| matches!(place.entry, Entry::File { .. }));
-            match place.map(|place| self.loader.load_place(root, place)) {
+        for name in FILE_NAMES {
+            let resolved =
+                self.loader.find(root, name)?.filter(|resolved| matches!(resolved.entry, Entry::File { .. }));
+            match resolved.map(|resolved| self.loader.load_resolved(root, resolved)) {
                 Some(Ok(loaded)) => found.push(loaded),
                 // A file the restrictor refuses counts as absent here, as in kustomize.
                 None | Some(Err(BuildError::Invalid { .. })) => {}
@@ -100,92 +101,104 @@ impl Accumulator<'_> {
         }
         let [loaded] = found.as_slice() else {
             let count = if found.is_empty() { "no" } else { "more than one" };
-            return Err(invalid(format!("there is {count} kustomization file")).at(root));
+            return Err(invalid(format!("there is {count} kustomization file")).in_file(root));
         };
         let kustomization = self.cache.kustomization(loaded, &self.budget)?;
         let root = root.to_owned();
         let file = loaded.path.clone();
-        let chain = above.iter().chain([&root]).cloned().collect();
-        Ok(Target { root, chain, file, kustomization, extent: Extent::Whole })
+        let chain = parents.iter().chain([&root]).cloned().collect();
+        Ok(BuildTarget { root, chain, file, kustomization, extent: Extent::Whole })
     }
 
-    /// Runs a kustomization over what is accumulated.
-    pub(super) fn run(&self, target: &Target, so_far: &mut Accumulated) -> Result<()> {
+    /// Runs all steps of a kustomization.
+    pub(super) fn run(&self, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
         let kustomization = &target.kustomization;
-        so_far.collection.index();
+        accumulated.collection.rebuild_index();
         for path in kustomization.resources.iter().chain(&kustomization.bases) {
-            self.resource(target, path, so_far)?;
+            self.add_resource(target, path, accumulated)?;
         }
-        self.configure(target, so_far)?;
+        self.merge_configuration(target, accumulated)?;
         for generator in &kustomization.config_map_generator {
-            self.generate(target, "ConfigMap", generator, &mut so_far.collection)?;
+            self.generate(target, "ConfigMap", generator, &mut accumulated.collection)?;
         }
         for generator in &kustomization.secret_generator {
-            self.generate(target, "Secret", generator, &mut so_far.collection)?;
+            self.generate(target, "Secret", generator, &mut accumulated.collection)?;
         }
-        self.generate_by_objects(target, &mut so_far.collection)?;
+        self.run_generator_plugins(target, &mut accumulated.collection)?;
         for path in &kustomization.components {
-            self.folder(target, path, true, so_far)?;
+            self.add_folder(target, path, true, accumulated)?;
         }
-        let configuration = so_far.configuration();
-        self.transform(target, &mut so_far.collection, &configuration)?;
+        let configuration = accumulated.configuration();
+        self.transform(target, &mut accumulated.collection, &configuration)?;
         if target.extent == Extent::Whole {
-            self.transform_by_objects(target, &mut so_far.collection)?;
+            self.run_transformer_plugins(target, &mut accumulated.collection)?;
         }
-        variable::refer(&mut so_far.collection, &kustomization.vars)?;
-        variable::merge(&mut so_far.variables, &kustomization.vars)
+        variable::bind_to_objects(&mut accumulated.collection, &kustomization.vars)?;
+        variable::merge(&mut accumulated.variables, &kustomization.vars)
     }
 
-    /// Merges the transformer configuration of a kustomization.
-    fn configure(&self, target: &Target, so_far: &mut Accumulated) -> Result<()> {
-        let mut own = configuration::defaults();
-        let mut files = Configuration::default();
+    /// Merges the default transformer configuration and the files in `configurations`.
+    fn merge_configuration(&self, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
+        let mut combined = configuration::defaults();
+        let mut from_files = TransformerConfig::default();
         for path in &target.kustomization.configurations {
             let loaded = self.loader.load(&target.root, path)?;
-            files = json::read(&loaded.bytes, true, &self.budget)
-                .and_then(|data| files.merged(&Configuration::read(&data)?, &self.budget))
-                .map_err(|error| error.at(&loaded.path))?;
+            from_files = json::read(&loaded.bytes, true, &self.budget)
+                .and_then(|data| from_files.merged(&TransformerConfig::read(&data)?, &self.budget))
+                .map_err(|error| error.in_file(&loaded.path))?;
         }
         if !target.kustomization.configurations.is_empty() {
-            own = Arc::new(own.merged(&files, &self.budget)?);
+            combined = Arc::new(combined.merged(&from_files, &self.budget)?);
         }
-        so_far.configure(&own, &self.budget)
+        accumulated.merge_configuration(&combined, &self.budget)
     }
 
     /// Adds one entry of `resources`.
-    pub(super) fn resource(&self, target: &Target, path: &str, so_far: &mut Accumulated) -> Result<()> {
+    pub(super) fn add_resource(&self, target: &BuildTarget, path: &str, accumulated: &mut Accumulated) -> Result<()> {
         // A remote entry need not be a path that stays in the tree.
         let is_path = !is_remote(path) || join(&target.root, path).is_some();
-        let place = if is_path { self.loader.find(&target.root, path)? } else { None };
-        match place {
-            Some(place) if matches!(place.entry, Entry::File { .. }) => self.file(target, place, so_far),
-            _ => self.folder(target, path, false, so_far),
+        let resolved = if is_path { self.loader.find(&target.root, path)? } else { None };
+        match resolved {
+            Some(resolved) if matches!(resolved.entry, Entry::File { .. }) => {
+                self.add_file(target, resolved, accumulated)
+            }
+            _ => self.add_folder(target, path, false, accumulated),
         }
     }
 
     /// Adds the objects of a file.
-    fn file(&self, target: &Target, place: Followed, so_far: &mut Accumulated) -> Result<()> {
-        let loaded = self.loader.load_place(&target.root, place)?;
-        let trees = self.cache.trees(&loaded, &self.budget)?;
-        let object =
-            |node: &Node| Object { has_hint: trees.has_hint, ..Object::new(node.clone(), loaded.path.clone()) };
-        let objects = trees.nodes.iter().map(object).collect();
-        so_far.collection.append(objects, self.options.limits.objects).map_err(|error| error.at(&loaded.path))
+    fn add_file(&self, target: &BuildTarget, resolved: Followed, accumulated: &mut Accumulated) -> Result<()> {
+        let loaded = self.loader.load_resolved(&target.root, resolved)?;
+        let resources = self.cache.resources(&loaded, &self.budget)?;
+        let object = |node: &Node| Object {
+            has_schema_comment: resources.has_schema_comment,
+            ..Object::new(node.clone(), loaded.path.clone())
+        };
+        let objects = resources.nodes.iter().map(object).collect();
+        accumulated.collection.append(objects, self.options.limits.objects).map_err(|error| error.in_file(&loaded.path))
     }
 
     /// Adds a base, or runs a component.
-    fn folder(&self, target: &Target, path: &str, is_component: bool, so_far: &mut Accumulated) -> Result<()> {
-        if outranks_folders(path) {
+    fn add_folder(
+        &self,
+        target: &BuildTarget,
+        path: &str,
+        is_component: bool,
+        accumulated: &mut Accumulated,
+    ) -> Result<()> {
+        if is_always_remote(path) {
             return Err(remote(path));
         }
-        // Two entries of a list that became one by wrong indentation: `../a - ../b`.
-        let is_odd = |part: &str| part != ".." && part.contains("..");
-        if path.split('/').any(is_odd) && self.versions.has(Version::V5_8_3, "a path with `..` inside a name") {
+        // Wrong indentation can join two list entries into one path: `../a - ../b`.
+        let has_inner_dots = |part: &str| part != ".." && part.contains("..");
+        if path.split('/').any(has_inner_dots)
+            && self.versions.supports(Version::V5_8_3, "a path with `..` inside a name")
+        {
             return Err(invalid(format!("`{path}` has `..` inside a name")));
         }
-        let place = self.loader.find(&target.root, path)?;
-        let root = match place.filter(|place| place.entry == Entry::Folder && !path.is_empty()) {
-            Some(place) => place.path,
+        let resolved = self.loader.find(&target.root, path)?;
+        let root = match resolved.filter(|resolved| resolved.entry == Entry::Folder && !path.is_empty()) {
+            Some(resolved) => resolved.path,
             None if is_remote(path) => return Err(remote(path)),
             None => return Err(invalid(format!("`{path}` is neither a file nor a folder"))),
         };
@@ -196,22 +209,23 @@ impl Accumulator<'_> {
         if target.chain.len() >= limit {
             return Err(over_limit(format!("{limit} bases inside each other")));
         }
-        let child = self.target(&root, &target.chain)?;
+        let child = self.load_target(&root, &target.chain)?;
         if child.kustomization.is_component() != is_component {
             let wanted = if is_component { "a Component" } else { "no Component" };
             return Err(invalid(format!("expected {wanted} in `{root}`")));
         }
-        let run = |so_far: &mut Accumulated| self.run(&child, so_far).map_err(|error| error.at(&child.file));
+        let run =
+            |accumulated: &mut Accumulated| self.run(&child, accumulated).map_err(|error| error.in_file(&child.file));
         if !is_component {
-            let mut own = Accumulated::default();
-            run(&mut own)?;
-            return so_far.take(own, &self.budget);
+            let mut base = Accumulated::default();
+            run(&mut base)?;
+            return accumulated.add_base(base, &self.budget);
         }
-        run(so_far)?;
-        // kustomize merges all of it into an empty accumulator afterwards.
-        if let Some(known) = so_far.configuration.take() {
-            so_far.configure(&known, &self.budget)?;
+        run(accumulated)?;
+        // kustomize merges a component's result into an empty accumulator, which repeats these two steps.
+        if let Some(known) = accumulated.configuration.take() {
+            accumulated.merge_configuration(&known, &self.budget)?;
         }
-        so_far.collection.check_unique()
+        accumulated.collection.check_unique()
     }
 }

@@ -1,14 +1,19 @@
-//! Name prefixes and suffixes.
+//! The transformer for `namePrefix` and `nameSuffix`.
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::Result;
-use super::field_spec::{Create, FieldSpec};
+use super::field_spec::{CreateMode, FieldSpec};
 use super::field_write::set_scalar;
 use super::node::Tag;
 use super::object::{PREFIXES, SUFFIXES};
 
-/// Adds a name prefix or suffix, and notes it in the object, since name references compare it.
-pub(super) fn add_affix(collection: &mut Collection, is_prefix: bool, text: &str, specs: &[FieldSpec]) -> Result<()> {
+/// Adds a name prefix or suffix, and records it in a build annotation for resolving name references later.
+pub(super) fn add_affix(
+    collection: &mut ObjectCollection,
+    is_prefix: bool,
+    text: &str,
+    specs: &[FieldSpec],
+) -> Result<()> {
     if text.is_empty() {
         return Ok(());
     }
@@ -18,13 +23,13 @@ pub(super) fn add_affix(collection: &mut Collection, is_prefix: bool, text: &str
         if is_service || matches!(&*original.kind, "CustomResourceDefinition" | "Namespace") {
             continue;
         }
-        for spec in specs.iter().filter(|spec| spec.is_for(&original)) {
+        for spec in specs.iter().filter(|spec| spec.applies_to(&original)) {
             if *spec.path == ["metadata", "name"] {
-                object.append_note(if is_prefix { PREFIXES } else { SUFFIXES }, text)?;
+                object.append_to_annotation(if is_prefix { PREFIXES } else { SUFFIXES }, text)?;
                 object.store_previous_id()?;
             }
             let gvk = object.gvk();
-            spec.apply(&gvk, &mut object.node, Create::Scalar(Tag::Str), &mut |node| {
+            spec.apply(&gvk, &mut object.node, CreateMode::Scalar(Tag::Str), &mut |node| {
                 let name = node.text();
                 let name = if is_prefix { format!("{text}{name}") } else { format!("{name}{text}") };
                 set_scalar(node, &name, Tag::None)

@@ -1,26 +1,24 @@
-//! The nodes of one build, counted where they come into being: one budget for every file, patch and label together.
+//! Limits the total number of YAML nodes that one build creates, to bound its memory.
 //!
-//! Limits of one document do not add up to a limit of a build: a kustomization may name a small file as often as it likes.
-//! Long texts count as several nodes, since an alias writes them again.
+//! A limit per document is not enough, because a kustomization can include a small file any number of times.
+//! A long string counts as several nodes, because each alias repeats it in the output.
 
 use std::cell::Cell;
 
 use super::error::{Result, over_limit};
 use super::options::Limits;
 
-/// Bytes of a text that count as one more node.
-const TEXT_UNIT: usize = 256;
+/// A string counts as one more node for each this many bytes.
+const BYTES_PER_NODE: usize = 256;
 
-/// The limits of a build and what it has used of them.
+/// The limits of a build and the number of nodes that it has created.
 #[derive(Debug)]
-pub(super) struct Budget<'a> {
+pub(super) struct NodeBudget<'a> {
     pub(super) limits: &'a Limits,
-    /// Nodes so far.
     nodes: Cell<usize>,
 }
 
-impl<'a> Budget<'a> {
-    /// Returns a budget of which nothing is used.
+impl<'a> NodeBudget<'a> {
     pub(super) fn new(limits: &'a Limits) -> Self {
         Self { limits, nodes: Cell::new(0) }
     }
@@ -30,7 +28,7 @@ impl<'a> Budget<'a> {
         self.nodes.get()
     }
 
-    /// Counts nodes that are about to be made.
+    /// Counts nodes that are about to be created. Fails if they exceed the limit.
     pub(super) fn take(&self, nodes: usize) -> Result<()> {
         self.nodes.set(self.nodes.get().saturating_add(nodes));
         if self.nodes.get() > self.limits.nodes {
@@ -39,15 +37,15 @@ impl<'a> Budget<'a> {
         Ok(())
     }
 
-    /// Counts what an object has grown by.
+    /// Counts the nodes that an object has gained. Shrinking gives nothing back.
     pub(super) fn take_growth(&self, before: usize, after: usize) -> Result<()> {
         self.take(after.saturating_sub(before))
     }
 }
 
-/// Returns how many nodes a text counts as, its own aside.
-pub(super) fn weight(text: &str) -> usize {
-    text.len() / TEXT_UNIT
+/// Returns the number of extra nodes that a string counts as because of its length.
+pub(super) fn string_cost(text: &str) -> usize {
+    text.len() / BYTES_PER_NODE
 }
 
 #[cfg(test)]
@@ -55,9 +53,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refuses_the_first_node_too_many() {
+    fn fails_as_soon_as_the_limit_is_exceeded() {
         let limits = Limits { nodes: 3, ..Limits::default() };
-        let budget = Budget::new(&limits);
+        let budget = NodeBudget::new(&limits);
         assert_eq!(budget.take(3), Ok(()));
         assert_eq!(budget.take_growth(5, 2), Ok(()));
         assert_eq!(budget.take(1), Err(over_limit("3 nodes in one build".to_owned())));

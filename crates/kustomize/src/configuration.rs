@@ -1,30 +1,29 @@
-//! Transformer configuration: which fields the transformers write and which fields name other objects.
+//! Transformer configuration: the fields that each transformer writes, and the fields that refer to other objects.
 //!
-//! The defaults are data (`tables/`); files named in `configurations` add to them, and what a base adds reaches the
-//! kustomizations above it. Merged in kustomize's order, since a spec that comes too late is dropped.
+//! The defaults are in `tables/configuration.json`. Files in `configurations` add to them, also for the kustomizations
+//! that include this one. The merge order follows kustomize, because the later of two overlapping specs is dropped.
 
 use std::sync::{Arc, LazyLock};
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::budget::Budget;
+use super::budget::NodeBudget;
 use super::decode::decode;
 use super::error::{Result, unsupported};
 use super::field_spec::{self, FieldSpec};
 use super::options::Limits;
-use super::order::default_key;
+use super::order::default_sort_key;
 
-/// Comparisons of two specs that cost what a node costs.
-const COMPARISONS: usize = 64;
+/// This many comparisons of field specs take one node from the budget.
+const COMPARISONS_PER_NODE: usize = 64;
 
-/// A configuration that several kustomizations have.
-type Shared = Arc<Configuration>;
+type SharedConfiguration = Arc<TransformerConfig>;
 
 /// The configuration of one kustomization.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Configuration {
+pub(super) struct TransformerConfig {
     pub(super) name_prefix: Vec<FieldSpec>,
     pub(super) name_suffix: Vec<FieldSpec>,
     pub(super) namespace: Vec<FieldSpec>,
@@ -35,54 +34,55 @@ pub(super) struct Configuration {
     pub(super) var_reference: Vec<FieldSpec>,
     pub(super) images: Vec<FieldSpec>,
     pub(super) replicas: Vec<FieldSpec>,
-    /// Fields that name other objects.
-    pub(super) name_reference: Vec<Reference>,
+    /// Fields that refer to other objects by name.
+    pub(super) name_reference: Vec<NameReference>,
 }
 
-/// The fields that name one kind.
+/// The fields that refer to objects of one group, version and kind.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Reference {
-    /// The kind that is named.
+pub(super) struct NameReference {
     group: String,
     version: String,
     kind: String,
-    /// Fields of the kinds that name it.
     pub(super) field_specs: Vec<FieldSpec>,
 }
 
-impl Reference {
+impl NameReference {
     pub(super) fn target(&self) -> [&str; 3] {
         [&self.group, &self.version, &self.kind]
     }
 }
 
-/// The defaults, as every kustomization has them.
-static DEFAULTS: LazyLock<Arc<Configuration>> = LazyLock::new(|| {
+static DEFAULTS: LazyLock<Arc<TransformerConfig>> = LazyLock::new(|| {
     let table = include_str!("tables/configuration.json");
-    let mut defaults: Configuration = serde_json::from_str(table).expect("the table is a configuration");
+    let mut defaults: TransformerConfig = serde_json::from_str(table).expect("the table is a configuration");
     defaults.sort();
-    // Merged into nothing once, as everything is that comes after.
-    let merged = Configuration::default().merged(&defaults, &Budget::new(&Limits::default()));
+    // Merging into an empty configuration drops overlapping specs, as it does for all later configurations.
+    let merged = TransformerConfig::default().merged(&defaults, &NodeBudget::new(&Limits::default()));
     Arc::new(merged.expect("the table has no conflicts"))
 });
 
-pub(super) fn defaults() -> Arc<Configuration> {
+pub(super) fn defaults() -> Arc<TransformerConfig> {
     Arc::clone(&DEFAULTS)
 }
 
-/// Returns what a kustomization has so far, with `incoming` merged into it.
-pub(super) fn merge(known: Option<&Shared>, incoming: &Shared, budget: &Budget<'_>) -> Result<Shared> {
-    // The defaults merged into themselves, or into nothing, are the defaults.
-    let are_defaults = |known: &Shared| Arc::ptr_eq(known, &DEFAULTS);
-    if are_defaults(incoming) && known.is_none_or(are_defaults) {
+/// Merges `incoming` into the current configuration, if there is one.
+pub(super) fn merge(
+    current: Option<&SharedConfiguration>,
+    incoming: &SharedConfiguration,
+    budget: &NodeBudget<'_>,
+) -> Result<SharedConfiguration> {
+    // Fast path: merging the defaults with themselves changes nothing.
+    let are_defaults = |current: &SharedConfiguration| Arc::ptr_eq(current, &DEFAULTS);
+    if are_defaults(incoming) && current.is_none_or(are_defaults) {
         return Ok(Arc::clone(incoming));
     }
-    known.map_or(&Configuration::default(), Arc::as_ref).merged(incoming, budget).map(Arc::new)
+    current.map_or(&TransformerConfig::default(), Arc::as_ref).merged(incoming, budget).map(Arc::new)
 }
 
-impl Configuration {
-    pub(super) fn lists(&mut self) -> [&mut Vec<FieldSpec>; 10] {
+impl TransformerConfig {
+    pub(super) fn spec_lists_mut(&mut self) -> [&mut Vec<FieldSpec>; 10] {
         [
             &mut self.name_prefix,
             &mut self.name_suffix,
@@ -99,41 +99,40 @@ impl Configuration {
 
     /// Reads a file of `configurations`.
     pub(super) fn read(data: &Value) -> Result<Self> {
-        let mut read: Self = decode(data, "")?;
-        for list in read.lists() {
+        let mut configuration: Self = decode(data, "")?;
+        for list in configuration.spec_lists_mut() {
             list.iter().try_for_each(FieldSpec::check)?;
         }
-        for spec in read.name_reference.iter().flat_map(|reference| &reference.field_specs) {
+        for spec in configuration.name_reference.iter().flat_map(|reference| &reference.field_specs) {
             spec.check()?;
-            // Objects are looked up by the identity they have when references are fixed, which these would change meanwhile.
+            // References are resolved with an index of object ids. These paths could change an id while it is in use.
             let path: Vec<&str> = spec.path.iter().map(String::as_str).collect();
             if matches!(path[..], ["metadata", "name" | "namespace"]) || (path.len() == 1 && path != ["subjects"]) {
                 return Err(unsupported(format!("the path `{}` in `nameReference`", path.join("/"))));
             }
         }
-        read.sort();
-        Ok(read)
+        configuration.sort();
+        Ok(configuration)
     }
 
-    /// The number of specs.
-    fn size(&mut self) -> usize {
+    fn spec_count(&mut self) -> usize {
         let references = self.name_reference.iter().map(|reference| reference.field_specs.len() + 1).sum::<usize>();
-        self.lists().iter().map(|list| list.len()).sum::<usize>() + references
+        self.spec_lists_mut().iter().map(|list| list.len()).sum::<usize>() + references
     }
 
     /// Returns this configuration with another one merged into it.
-    pub(super) fn merged(&self, incoming: &Self, budget: &Budget<'_>) -> Result<Self> {
+    pub(super) fn merged(&self, incoming: &Self, budget: &NodeBudget<'_>) -> Result<Self> {
         let mut merged = self.clone();
         let mut incoming = incoming.clone();
-        // Each spec is compared with each.
-        let specs = merged.size().saturating_add(incoming.size());
-        budget.take(specs.saturating_mul(specs) / COMPARISONS)?;
-        for (list, incoming) in merged.lists().into_iter().zip(incoming.lists()) {
+        // Merging compares every pair of specs.
+        let specs = merged.spec_count().saturating_add(incoming.spec_count());
+        budget.take(specs.saturating_mul(specs) / COMPARISONS_PER_NODE)?;
+        for (list, incoming) in merged.spec_lists_mut().into_iter().zip(incoming.spec_lists_mut()) {
             field_spec::merge(list, incoming)?;
         }
         for reference in incoming.name_reference {
-            match merged.name_reference.iter_mut().find(|known| known.target() == reference.target()) {
-                Some(known) => field_spec::merge(&mut known.field_specs, &reference.field_specs)?,
+            match merged.name_reference.iter_mut().find(|current| current.target() == reference.target()) {
+                Some(current) => field_spec::merge(&mut current.field_specs, &reference.field_specs)?,
                 None => merged.name_reference.push(reference),
             }
         }
@@ -141,11 +140,11 @@ impl Configuration {
         Ok(merged)
     }
 
-    /// Sorts all lists by kind: the order decides where two kinds share a field.
+    /// Sorts all lists by kind. If a field can refer to two kinds, this order decides which is tried first.
     fn sort(&mut self) {
-        for list in self.lists() {
-            list.sort_by_cached_key(|spec| default_key(spec.kinds()));
+        for list in self.spec_lists_mut() {
+            list.sort_by_cached_key(|spec| default_sort_key(spec.gvk_parts()));
         }
-        self.name_reference.sort_by_cached_key(|reference| default_key(reference.target()));
+        self.name_reference.sort_by_cached_key(|reference| default_sort_key(reference.target()));
     }
 }

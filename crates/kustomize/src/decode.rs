@@ -1,61 +1,62 @@
-//! The data of a kustomization file as typed values, as strict as Go's JSON decoder.
+//! A serde deserializer that decodes kustomization fields by the rules of Go's `encoding/json`.
 //!
-//! Field names match whatever their case, null is nothing, an unknown field is an error. No message holds a value: values
-//! may be secret.
+//! Field names are case-insensitive, a null field counts as absent, and an unknown field is an error.
+//! Values may be secret, so error messages never include them.
 
 use serde::de::value::{MapDeserializer, SeqDeserializer};
 use serde::de::{DeserializeOwned, Deserializer, Expected, IntoDeserializer, Visitor};
 use serde_json::Value;
 
 use super::error::{BuildError, Result, invalid, unsupported};
-use super::json::kind_word;
+use super::json::type_name;
 
-/// Reads a value; `place` is its path, for messages.
-pub(super) fn decode<T: DeserializeOwned>(value: &Value, place: &str) -> Result<T> {
-    T::deserialize(Decoder { value, place: place.to_owned(), is_lenient: false })
+/// Decodes a value. `field_path` names it in error messages.
+pub(super) fn decode<T: DeserializeOwned>(value: &Value, field_path: &str) -> Result<T> {
+    T::deserialize(GoDecoder { value, field_path: field_path.to_owned(), is_lenient: false })
 }
 
-/// Reads a value of a file in which kustomize ignores unknown fields.
-pub(super) fn decode_lenient<T: DeserializeOwned>(value: &Value, place: &str) -> Result<T> {
-    T::deserialize(Decoder { value, place: place.to_owned(), is_lenient: true })
+/// Like [`decode`], but ignores unknown fields.
+pub(super) fn decode_lenient<T: DeserializeOwned>(value: &Value, field_path: &str) -> Result<T> {
+    T::deserialize(GoDecoder { value, field_path: field_path.to_owned(), is_lenient: true })
 }
 
-struct Decoder<'a> {
+struct GoDecoder<'a> {
     value: &'a Value,
-    place: String,
+    field_path: String,
     is_lenient: bool,
 }
 
-impl<'de> Decoder<'de> {
+impl<'de> GoDecoder<'de> {
     fn child(&self, name: &str, value: &'de Value) -> Self {
-        let place = if self.place.is_empty() { name.to_owned() } else { format!("{}.{name}", self.place) };
-        Self { value, place, is_lenient: self.is_lenient }
+        let field_path =
+            if self.field_path.is_empty() { name.to_owned() } else { format!("{}.{name}", self.field_path) };
+        Self { value, field_path, is_lenient: self.is_lenient }
     }
 
-    fn wrong(&self, expected: &str) -> BuildError {
-        let fact = format!("`{}` must be {expected}, not {}", self.place, kind_word(self.value));
-        // Go reads null as nothing, in a list or a map of texts too.
-        if self.value.is_null() { unsupported(fact) } else { invalid(fact) }
+    fn type_error(&self, expected: &str) -> BuildError {
+        let message = format!("`{}` must be {expected}, not {}", self.field_path, type_name(self.value));
+        // Go also accepts null inside a list or a map of strings, so kustomize would not fail here.
+        if self.value.is_null() { unsupported(message) } else { invalid(message) }
     }
 
-    /// The entries of a map, without those that are null.
+    /// Returns the entries of a map. Null counts as an empty map.
     fn entries(&self) -> Result<Vec<(&'de str, &'de Value)>> {
         match self.value {
             Value::Null => Ok(Vec::new()),
             Value::Object(entries) => Ok(entries.iter().map(|(key, value)| (key.as_str(), value)).collect()),
-            _ => Err(self.wrong("a map")),
+            _ => Err(self.type_error("a map")),
         }
     }
 
-    /// The error for a field nobody knows; odd letters may still match in Go.
-    fn unknown(&self, key: &str) -> BuildError {
-        let place = if self.place.is_empty() { String::new() } else { format!(" in `{}`", self.place) };
-        let fact = format!("unknown field `{key}`{place}");
-        if key.is_ascii() { invalid(fact) } else { unsupported(fact) }
+    /// A non-ASCII key is only unsupported, because Go's Unicode case folding might match it to a field.
+    fn unknown_field_error(&self, key: &str) -> BuildError {
+        let field_path = if self.field_path.is_empty() { String::new() } else { format!(" in `{}`", self.field_path) };
+        let message = format!("unknown field `{key}`{field_path}");
+        if key.is_ascii() { invalid(message) } else { unsupported(message) }
     }
 }
 
-impl<'de> IntoDeserializer<'de, BuildError> for Decoder<'de> {
+impl<'de> IntoDeserializer<'de, BuildError> for GoDecoder<'de> {
     type Deserializer = Self;
 
     fn into_deserializer(self) -> Self {
@@ -63,12 +64,12 @@ impl<'de> IntoDeserializer<'de, BuildError> for Decoder<'de> {
     }
 }
 
-impl<'de> Deserializer<'de> for Decoder<'de> {
+impl<'de> Deserializer<'de> for GoDecoder<'de> {
     type Error = BuildError;
 
     fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
         let expected = (&visitor as &dyn Expected).to_string();
-        self.value.deserialize_any(visitor).map_err(|_| self.wrong(&expected))
+        self.value.deserialize_any(visitor).map_err(|_| self.type_error(&expected))
     }
 
     fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
@@ -76,8 +77,8 @@ impl<'de> Deserializer<'de> for Decoder<'de> {
     }
 
     fn deserialize_seq<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value> {
-        let Value::Array(items) = self.value else { return Err(self.wrong("a list")) };
-        let item = |value| Self { value, place: self.place.clone(), is_lenient: self.is_lenient };
+        let Value::Array(items) = self.value else { return Err(self.type_error("a list")) };
+        let item = |value| Self { value, field_path: self.field_path.clone(), is_lenient: self.is_lenient };
         visitor.visit_seq(SeqDeserializer::new(items.iter().map(item)))
     }
 
@@ -89,18 +90,18 @@ impl<'de> Deserializer<'de> for Decoder<'de> {
     fn deserialize_struct<V: Visitor<'de>>(
         self,
         _: &'static str,
-        known: &'static [&'static str],
+        field_names: &'static [&'static str],
         visitor: V,
     ) -> Result<V::Value> {
         let mut fields: Vec<(&str, Self)> = Vec::new();
         for (key, value) in self.entries()? {
-            let exact = known.iter().find(|name| **name == key);
-            let name = exact.or_else(|| known.iter().find(|name| name.eq_ignore_ascii_case(key)));
+            let exact = field_names.iter().find(|name| **name == key);
+            let name = exact.or_else(|| field_names.iter().find(|name| name.eq_ignore_ascii_case(key)));
             let Some(name) = name else {
                 if self.is_lenient && key.is_ascii() {
                     continue;
                 }
-                return Err(self.unknown(key));
+                return Err(self.unknown_field_error(key));
             };
             if fields.iter().any(|(seen, _)| seen == name) {
                 return Err(unsupported(format!("two spellings of `{name}`")));

@@ -1,18 +1,18 @@
-//! A file's bytes as text, cut into YAML documents the way kustomize cuts them.
+//! Decodes a file and splits it into YAML documents, as kustomize does before parsing.
 //!
-//! First step of `read`. It refuses what YAML readers disagree about; it never repairs text.
+//! Input that kustomize's parser (go-yaml) and ours (saphyr) would read differently is rejected, never repaired.
 
 use super::encoding;
 use super::error::{Result, invalid, unsupported};
 
 /// Returns the text of a file: without a byte-order mark, CRLF turned into LF.
-pub(super) fn text_of(bytes: &[u8]) -> Result<String> {
+pub(super) fn decode_text(bytes: &[u8]) -> Result<String> {
     let text = encoding::text(bytes).map_err(invalid)?.replace("\r\n", "\n");
     if encoding::is_utf16(bytes) && text.contains("\n---") {
-        // kustomize does not see the mark between them and drops every document but the first.
+        // kustomize misses the separator in UTF-16 and drops every document but the first.
         return Err(unsupported("several documents in UTF-16"));
     }
-    check_letters(&text)?;
+    check_characters(&text)?;
     if text.starts_with('%') || text.contains("\n%") {
         return Err(unsupported("a YAML directive"));
     }
@@ -22,19 +22,19 @@ pub(super) fn text_of(bytes: &[u8]) -> Result<String> {
     Ok(text)
 }
 
-/// Whether a line has a tab among the marks it begins with: go-yaml takes none there, the parser does.
+/// Whether a tab follows the leading dashes of a line. go-yaml rejects this, but saphyr accepts it.
 fn has_tab_after_dash(line: &str) -> bool {
     let rest = line.trim_start_matches(' ');
     rest.starts_with('-') && rest.trim_start_matches(['-', ' ']).starts_with('\t')
 }
 
 /// Refuses the characters that YAML 1.1 readers reject, or that YAML 1.1 and 1.2 read differently.
-fn check_letters(text: &str) -> Result<()> {
+fn check_characters(text: &str) -> Result<()> {
     if text.bytes().all(|byte| matches!(byte, b'\t' | b'\n' | b' '..=b'~')) {
         return Ok(());
     }
-    for letter in text.chars() {
-        match letter {
+    for character in text.chars() {
+        match character {
             '\t' | '\n' | ' '..='~' => {}
             '\r' => return Err(unsupported("a carriage return inside a line")),
             '\u{85}' | '\u{2028}' | '\u{2029}' => return Err(unsupported("a Unicode line break")),
@@ -48,22 +48,22 @@ fn check_letters(text: &str) -> Result<()> {
     Ok(())
 }
 
-/// Cuts at the lines that begin with `---`; text after the mark other than a comment is an error.
+/// Splits at lines that start with `---`. Only a comment may follow the separator on its line.
 pub(super) fn split(text: &str) -> Result<Vec<&str>> {
     let mut documents = Vec::new();
     let mut start = 0;
-    let mut from = 0;
-    while let Some(at) = text[from..].find("\n---").map(|at| at + from) {
-        let line_start = at + 4;
+    let mut search_from = 0;
+    while let Some(index) = text[search_from..].find("\n---").map(|index| index + search_from) {
+        let line_start = index + 4;
         let Some(line_end) = text[line_start..].find('\n').map(|end| end + line_start) else { break };
         let rest = text[line_start..line_end].trim();
         if !rest.is_empty() && !rest.starts_with('#') {
             return Err(invalid(format!("invalid document separator `---{rest}`")));
         }
-        // The line break before the mark belongs to the document: a block scalar may end there.
-        documents.push(&text[start..=at]);
+        // The line break before the separator belongs to the document, because it may end a block scalar.
+        documents.push(&text[start..=index]);
         start = line_end + 1;
-        from = start;
+        search_from = start;
     }
     documents.push(&text[start..]);
     Ok(documents)
@@ -74,7 +74,7 @@ mod tests {
     use super::split;
 
     #[test]
-    fn cuts_where_kustomize_cuts() {
+    fn splits_documents_as_kustomize_does() {
         assert_eq!(split("a: 1\n---\nb: 2\n").unwrap(), ["a: 1\n", "b: 2\n"]);
         assert_eq!(split("---\na: 1\n--- # x\n---\nb: 2").unwrap(), ["---\na: 1\n", "---\nb: 2"]);
         assert!(split("a: 1\n--- b\nc: 2\n").is_err());

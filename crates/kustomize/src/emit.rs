@@ -1,34 +1,35 @@
-//! Nodes as text: byte for byte what go-yaml v2 and its copy of libyaml's emitter write.
+//! Writes the YAML output of a build. The bytes match go-yaml v2, whose emitter is a port of libyaml's.
 //!
-//! Last stage of a build. Keys come out in natural order, sequences are not indented under their key, long lines fold.
+//! Keys are sorted in natural order, sequences are not indented under their key, and long lines are folded.
 
 use super::error::{Result, unsupported};
-use super::json::{self, Writing, key_text};
+use super::json::{self, RoundTrip, key_text};
 use super::key_order;
 use super::node::{Map, Node};
 use super::number;
 use super::resolve::Dialect;
-use super::scalar_form::{Form, choose, is_printable, plain_wish};
+use super::scalar_form::{ScalarForm, choose_form, is_printable, preferred_form};
 
 /// Lines are folded at spaces past this column.
 const BEST_WIDTH: usize = 80;
 
-/// The text written so far and where the emitter stands in it.
+/// The output so far and the state of its last line.
 struct Emitter {
     out: String,
     /// Characters since the last line break.
     column: usize,
     /// The current indentation; -1 before the first collection.
     indent: i32,
-    /// Whether the last thing written was blank.
-    whitespace: bool,
-    /// Whether only indentation stands in this line.
-    indention: bool,
+    /// Whether the output ends with white space.
+    after_whitespace: bool,
+    /// Whether the current line has only indentation and list dashes so far.
+    in_indentation: bool,
 }
 
-pub(super) fn document(node: &Node) -> Result<String> {
-    let mut emitter = Emitter { out: String::new(), column: 0, indent: -1, whitespace: true, indention: true };
-    emitter.node(node, Writing::Block, false)?;
+pub(super) fn emit_document(node: &Node) -> Result<String> {
+    let mut emitter =
+        Emitter { out: String::new(), column: 0, indent: -1, after_whitespace: true, in_indentation: true };
+    emitter.write_node(node, RoundTrip::Block, false)?;
     emitter.indent = 0;
     emitter.write_indent();
     Ok(emitter.out)
@@ -36,34 +37,36 @@ pub(super) fn document(node: &Node) -> Result<String> {
 
 impl Emitter {
     /// Writes a node; `in_mapping` says whether it is the value of a key.
-    fn node(&mut self, node: &Node, writing: Writing, in_mapping: bool) -> Result<()> {
+    fn write_node(&mut self, node: &Node, round_trip: RoundTrip, in_mapping: bool) -> Result<()> {
         match node {
-            Node::Scalar(scalar) => match json::of_scalar(scalar, writing)? {
-                serde_json::Value::String(text) => self.string(&text, false),
-                // Read again, a negative zero is an integer.
-                serde_json::Value::Number(value) if value.as_f64() == Some(0.0) => self.mark("0"),
-                serde_json::Value::Number(value) => self.mark(&number::written(&value, number::shortest_float)),
-                word => self.mark(&word.to_string()),
+            Node::Scalar(scalar) => match json::from_scalar(scalar, round_trip)? {
+                serde_json::Value::String(text) => self.write_string(&text, false),
+                // kustomize parses the number once more, which turns `-0` into the integer 0.
+                serde_json::Value::Number(value) if value.as_f64() == Some(0.0) => self.write_token("0"),
+                serde_json::Value::Number(value) => {
+                    self.write_token(&number::format_number(&value, number::shortest_float))
+                }
+                other => self.write_token(&other.to_string()),
             },
-            Node::List(list) if list.items.is_empty() => self.mark("[]"),
-            Node::Map(map) if map.entries.is_empty() => self.mark("{}"),
+            Node::List(list) if list.items.is_empty() => self.write_token("[]"),
+            Node::Map(map) if map.entries.is_empty() => self.write_token("{}"),
             Node::List(list) => {
-                let outer = self.increase_indent(in_mapping && !self.indention);
+                let outer = self.increase_indent(in_mapping && !self.in_indentation);
                 for item in &list.items {
                     self.write_indent();
                     self.write_indicator("-", true, true);
-                    self.node(item, writing.inside(list.is_flow), false)?;
+                    self.write_node(item, round_trip.inside(list.is_flow), false)?;
                 }
                 self.indent = outer;
             }
-            Node::Map(map) => self.map(map, writing.inside(map.is_flow))?,
+            Node::Map(map) => self.write_map(map, round_trip.inside(map.is_flow))?,
         }
         Ok(())
     }
 
-    fn map(&mut self, map: &Map, writing: Writing) -> Result<()> {
+    fn write_map(&mut self, map: &Map, round_trip: RoundTrip) -> Result<()> {
         let outer = self.increase_indent(false);
-        let entries = map.entries.iter().map(|(key, value)| Ok((key_text(key, writing)?, value)));
+        let entries = map.entries.iter().map(|(key, value)| Ok((key_text(key, round_trip)?, value)));
         let mut sorted: Vec<_> = entries.collect::<Result<_>>()?;
         sorted.sort_by(|left, right| key_order::compare(&left.0, &right.0));
         for (key, value) in sorted {
@@ -71,56 +74,56 @@ impl Emitter {
             if key.len() > 128 || key.contains('\r') {
                 return Err(unsupported("a key of more than 128 bytes or several lines"));
             }
-            self.string(&key, true);
+            self.write_string(&key, true);
             self.write_indicator(":", false, false);
-            self.node(value, writing, true)?;
+            self.write_node(value, round_trip, true)?;
         }
         self.indent = outer;
         Ok(())
     }
 
     /// Writes a string, quoted if it would not read back as one.
-    fn string(&mut self, text: &str, is_simple_key: bool) {
+    fn write_string(&mut self, text: &str, is_simple_key: bool) {
         let outer = self.increase_indent(false);
-        let wish = if text.contains('\n') { Form::Literal } else { plain_wish(text, Dialect::V2) };
-        match choose(text, wish, is_simple_key) {
-            Form::Plain => self.line(text, "", !is_simple_key),
-            Form::SingleQuoted => self.line(text, "'", !is_simple_key),
-            Form::DoubleQuoted => self.line(text, "\"", !is_simple_key),
-            Form::Literal => self.literal(text),
+        let preferred = if text.contains('\n') { ScalarForm::Literal } else { preferred_form(text, Dialect::V2) };
+        match choose_form(text, preferred, is_simple_key) {
+            ScalarForm::Plain => self.write_inline(text, "", !is_simple_key),
+            ScalarForm::SingleQuoted => self.write_inline(text, "'", !is_simple_key),
+            ScalarForm::DoubleQuoted => self.write_inline(text, "\"", !is_simple_key),
+            ScalarForm::Literal => self.write_literal(text),
         }
         self.indent = outer;
     }
 
-    /// Writes text in quotes of a kind, or in none; `may_fold` allows line breaks at spaces.
-    fn line(&mut self, text: &str, quote: &str, may_fold: bool) {
+    /// Writes a string between `quote`s, which is empty for plain style. `may_fold` allows line breaks at spaces.
+    fn write_inline(&mut self, text: &str, quote: &str, may_fold: bool) {
         let is_double = quote == "\"";
-        // The emitter asks for a byte-order mark at the start of the text, whatever character it is at.
+        // go-yaml tests each character for a byte order mark, but always looks at the start of the string.
         let escapes_all = text.starts_with('\u{FEFF}');
         self.write_indicator(quote, true, false);
         if quote.is_empty() && (self.column + text.len() < BEST_WIDTH || !text.contains(' ')) {
             return self.put(text);
         }
         let mut after_space = true;
-        let mut letters = text.chars().peekable();
-        while let Some(letter) = letters.next() {
-            let next = letters.peek();
-            let may_fold = may_fold && letter == ' ' && !after_space && next.is_some() && self.column > BEST_WIDTH;
-            after_space = letter == ' ' && !escapes_all;
-            if is_double && (escapes_all || !is_printable(letter) || matches!(letter, '\n' | '"' | '\\')) {
-                self.put(&escaped(letter));
+        let mut chars = text.chars().peekable();
+        while let Some(character) = chars.next() {
+            let next = chars.peek();
+            let may_fold = may_fold && character == ' ' && !after_space && next.is_some() && self.column > BEST_WIDTH;
+            after_space = character == ' ' && !escapes_all;
+            if is_double && (escapes_all || !is_printable(character) || matches!(character, '\n' | '"' | '\\')) {
+                self.put(&escape_char(character));
             } else if may_fold && (is_double || next != Some(&' ')) {
                 self.write_indent();
                 self.put(if next == Some(&' ') { "\\" } else { "" });
             } else {
-                self.put(if letter == '\'' && quote == "'" { "'" } else { "" });
-                self.put(letter.encode_utf8(&mut [0; 4]));
+                self.put(if character == '\'' && quote == "'" { "'" } else { "" });
+                self.put(character.encode_utf8(&mut [0; 4]));
             }
         }
         self.write_indicator(quote, false, false);
     }
 
-    fn literal(&mut self, text: &str) {
+    fn write_literal(&mut self, text: &str) {
         self.write_indicator("|", true, false);
         if text.starts_with([' ', '\n']) {
             self.put("2");
@@ -132,11 +135,12 @@ impl Emitter {
         }
         for line in text.split('\n') {
             self.put_break();
-            (self.whitespace, self.indention) = (true, true);
+            self.after_whitespace = true;
+            self.in_indentation = true;
             if !line.is_empty() {
                 self.write_indent();
                 self.put(line);
-                self.indention = false;
+                self.in_indentation = false;
             }
         }
     }
@@ -155,27 +159,28 @@ impl Emitter {
     /// Moves to the current indentation, on a new line where needed.
     fn write_indent(&mut self) {
         let indent = usize::try_from(self.indent).unwrap_or(0);
-        if !self.indention || self.column > indent || (self.column == indent && !self.whitespace) {
+        if !self.in_indentation || self.column > indent || (self.column == indent && !self.after_whitespace) {
             self.put_break();
         }
         while self.column < indent {
             self.put(" ");
         }
-        (self.whitespace, self.indention) = (true, true);
+        self.after_whitespace = true;
+        self.in_indentation = true;
     }
 
-    /// Writes a word that needs no analysis.
-    fn mark(&mut self, text: &str) {
+    /// Writes a token that never needs quotes, such as a number or `[]`.
+    fn write_token(&mut self, text: &str) {
         self.write_indicator(text, true, false);
     }
 
-    fn write_indicator(&mut self, mark: &str, needs_blank: bool, is_indention: bool) {
-        if needs_blank && !self.whitespace {
+    fn write_indicator(&mut self, indicator: &str, needs_blank: bool, is_indentation: bool) {
+        if needs_blank && !self.after_whitespace {
             self.put(" ");
         }
-        self.put(mark);
-        self.whitespace = false;
-        self.indention = self.indention && is_indention;
+        self.put(indicator);
+        self.after_whitespace = false;
+        self.in_indentation = self.in_indentation && is_indentation;
     }
 
     fn put(&mut self, text: &str) {
@@ -189,13 +194,13 @@ impl Emitter {
     }
 }
 
-/// The characters that have a short escape, and its letters.
-const ESCAPES: [&str; 2] = ["\0\u{7}\u{8}\t\n\u{B}\u{C}\r\u{1B}\"\\\u{85}\u{A0}\u{2028}\u{2029}", "0abtnvfre\"\\N_LP"];
+/// Characters with a short escape sequence. The same position in `ESCAPE_LETTERS` has the letter after the backslash.
+const ESCAPED_CHARS: &str = "\0\u{7}\u{8}\t\n\u{B}\u{C}\r\u{1B}\"\\\u{85}\u{A0}\u{2028}\u{2029}";
+const ESCAPE_LETTERS: &str = "0abtnvfre\"\\N_LP";
 
-/// Returns the escape of a character.
-fn escaped(letter: char) -> String {
-    let [letters, escapes] = ESCAPES.map(str::chars);
-    match (letters.zip(escapes).find(|(known, _)| *known == letter), u32::from(letter)) {
+fn escape_char(character: char) -> String {
+    let short_escape = ESCAPED_CHARS.chars().zip(ESCAPE_LETTERS.chars()).find(|(escaped, _)| *escaped == character);
+    match (short_escape, u32::from(character)) {
         (Some((_, short)), _) => format!("\\{short}"),
         (None, code @ 0..=0xFF) => format!("\\x{code:02X}"),
         (None, code @ 0x100..=0xFFFF) => format!("\\u{code:04X}"),

@@ -1,19 +1,19 @@
-//! What can end a build, and the file that it happened in.
+//! The errors of a build.
 //!
-//! Code that works on trees leaves the file empty; the stage that knows it adds it with `at`.
+//! Code that works on parsed nodes leaves the file name empty. A caller that knows it adds it with `in_file`.
 
 use super::files::ReadError;
 
-/// How a base that kustomize would fetch is named in `BuildError::Unsupported`.
-const REMOTE: &str = "the remote `";
+/// The start of `field` in the `Unsupported` error for a remote base.
+const REMOTE_PREFIX: &str = "the remote `";
 
 /// Why a build gave no result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum BuildError {
     /// The build needs something this builder does not do.
-    #[error("`{file}` uses {}, which the built-in builder does not support", quoted(field))]
+    #[error("`{file}` uses {}, which the built-in builder does not support", quote_field(field))]
     Unsupported {
-        /// The file that asks for it.
+        /// The file that uses the feature.
         file: String,
         /// The field, directive or form.
         field: String,
@@ -29,20 +29,19 @@ pub enum BuildError {
     /// A read failed.
     #[error(transparent)]
     Read(#[from] ReadError),
-    /// The input passes a limit that guards memory and time.
+    /// The input exceeds a limit that bounds memory and time.
     #[error("`{file}` passes the limit of {limit}")]
     Limit {
-        /// The file in which the limit was met.
+        /// The file at which the limit was exceeded.
         file: String,
         limit: String,
     },
 }
 
-/// What a stage of a build gives.
 pub(super) type Result<T, E = BuildError> = std::result::Result<T, E>;
 
-/// Puts a field in backticks; a phrase has its own.
-fn quoted(field: &str) -> String {
+/// Puts a field name in backticks. A description of several words is left alone, since it may contain backticks.
+fn quote_field(field: &str) -> String {
     if field.contains(char::is_whitespace) { field.to_owned() } else { format!("`{field}`") }
 }
 
@@ -56,16 +55,17 @@ impl BuildError {
     /// Returns the remote base that the build would have to fetch, if that is why it stopped.
     pub fn remote_base(&self) -> Option<&str> {
         let Self::Unsupported { field, .. } = self else { return None };
-        field.strip_prefix(REMOTE)?.strip_suffix('`')
+        field.strip_prefix(REMOTE_PREFIX)?.strip_suffix('`')
     }
 
-    /// Adds the file, unless it is known; the top of the tree is `.`.
+    /// Sets the file unless the error already has one. An empty path is shown as `.`.
     #[must_use]
-    pub(super) fn at(mut self, path: &str) -> Self {
+    pub(super) fn in_file(mut self, path: &str) -> Self {
         if let Self::Unsupported { file, .. } | Self::Invalid { file, .. } | Self::Limit { file, .. } = &mut self
             && file.is_empty()
         {
-            if path.is_empty() { "." } else { path }.clone_into(file);
+            let path = if path.is_empty() { "." } else { path };
+            path.clone_into(file);
         }
         self
     }
@@ -78,7 +78,7 @@ pub(super) fn unsupported(field: impl Into<String>) -> BuildError {
 
 /// Returns the error for a base that kustomize would fetch.
 pub(super) fn remote(base: &str) -> BuildError {
-    unsupported(format!("{REMOTE}{base}`"))
+    unsupported(format!("{REMOTE_PREFIX}{base}`"))
 }
 
 /// Returns the error for something that kustomize fails on too.
@@ -86,7 +86,6 @@ pub(super) fn invalid(reason: impl Into<String>) -> BuildError {
     BuildError::Invalid { file: String::new(), reason: reason.into() }
 }
 
-/// Returns the error for a limit that is passed.
 pub(super) fn over_limit(limit: impl Into<String>) -> BuildError {
     BuildError::Limit { file: String::new(), limit: limit.into() }
 }
@@ -96,15 +95,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_the_top_and_nests_no_backticks() {
+    fn shows_the_top_folder_as_a_dot_and_does_not_nest_backticks() {
         let end = "which the built-in builder does not support";
-        let said = |error: BuildError| error.at("").at("other").to_string();
-        assert_eq!(said(unsupported("helmCharts")), format!("`.` uses `helmCharts`, {end}"));
-        assert_eq!(said(remote("gh:a/b")), format!("`.` uses the remote `gh:a/b`, {end}"));
+        let message = |error: BuildError| error.in_file("").in_file("other").to_string();
+        assert_eq!(message(unsupported("helmCharts")), format!("`.` uses `helmCharts`, {end}"));
+        assert_eq!(message(remote("gh:a/b")), format!("`.` uses the remote `gh:a/b`, {end}"));
     }
 
     #[test]
-    fn knows_a_remote_base_from_other_forms() {
+    fn only_a_remote_error_has_a_remote_base() {
         assert_eq!(remote("gh:a/b").remote_base(), Some("gh:a/b"));
         assert_eq!(unsupported("helmCharts").remote_base(), None);
     }

@@ -1,14 +1,14 @@
 //! Field paths with dots, as replacements and variables write them: `spec.containers.[name=a].image`.
 //!
-//! `lookup` follows one to a single place, elements by equal text; `field_match` follows one to many.
+//! [`lookup`] finds a single node and compares list elements by equality. `field_match` finds many, by pattern.
 
 use super::error::{Result, invalid};
 use super::field_spec::split_unescaped;
 use super::field_write::wrong_kind;
 use super::node::Node;
 
-/// Where a node stands: the index of each child on the way.
-pub(super) type Address = Vec<usize>;
+/// The position of a node in a tree: the index of the child at each level.
+pub(super) type NodeAddress = Vec<usize>;
 
 /// Splits a path at dots; `\.` is a dot inside a part, and so is one in brackets.
 pub(super) fn split(path: &str) -> Vec<String> {
@@ -32,46 +32,44 @@ pub(super) fn split(path: &str) -> Vec<String> {
     out
 }
 
-/// Returns the node at an address.
-pub(super) fn at<'a>(node: &'a Node, address: &[usize]) -> Option<&'a Node> {
-    address.iter().try_fold(node, |node, &at| match node {
-        Node::Map(map) => map.entries.get(at).map(|(_, value)| value),
-        Node::List(list) => list.items.get(at),
+pub(super) fn node_at<'a>(node: &'a Node, address: &[usize]) -> Option<&'a Node> {
+    address.iter().try_fold(node, |node, &index| match node {
+        Node::Map(map) => map.entries.get(index).map(|(_, value)| value),
+        Node::List(list) => list.items.get(index),
         Node::Scalar(_) => None,
     })
 }
 
-/// Returns the node at an address for change.
-pub(super) fn at_mut<'a>(node: &'a mut Node, address: &[usize]) -> Option<&'a mut Node> {
-    address.iter().try_fold(node, |node, &at| match node {
-        Node::Map(map) => map.entries.get_mut(at).map(|(_, value)| value),
-        Node::List(list) => list.items.get_mut(at),
+pub(super) fn node_at_mut<'a>(node: &'a mut Node, address: &[usize]) -> Option<&'a mut Node> {
+    address.iter().try_fold(node, |node, &index| match node {
+        Node::Map(map) => map.entries.get_mut(index).map(|(_, value)| value),
+        Node::List(list) => list.items.get_mut(index),
         Node::Scalar(_) => None,
     })
 }
 
-/// Finds the one place a path leads to.
-pub(super) fn lookup(node: &Node, path: &[String]) -> Result<Option<Address>> {
+/// Returns the address of the node at `path`, or `None` if it does not exist.
+pub(super) fn lookup(node: &Node, path: &[String]) -> Result<Option<NodeAddress>> {
     let mut found = node;
-    let mut address = Address::new();
+    let mut address = NodeAddress::new();
     for part in path.iter().map(|part| part.trim()).filter(|part| !part.is_empty()) {
-        let Some(next) = step(found, part)? else { return Ok(None) };
-        let Some(child) = at(found, &[next]) else { return Ok(None) };
+        let Some(next) = find_child(found, part)? else { return Ok(None) };
+        let Some(child) = node_at(found, &[next]) else { return Ok(None) };
         found = child;
         address.push(next);
     }
     Ok(Some(address))
 }
 
-/// The index of the child that a part of a path names.
-fn step(node: &Node, part: &str) -> Result<Option<usize>> {
-    match (part.parse::<i64>(), element(part)) {
+/// Returns the index of the child that one part of a path selects.
+fn find_child(node: &Node, part: &str) -> Result<Option<usize>> {
+    match (part.parse::<i64>(), parse_element_selector(part)) {
         (Ok(index), _) if index < 0 => Err(invalid(format!("the index `{index}` in a field path"))),
         (Ok(index), _) => items(node).map(|_| usize::try_from(index).ok()),
-        (Err(_), _) if part == "-" => items(node)?.len().checked_sub(1).map_or_else(
-            || Err(invalid("a field path names the last element of an empty list")),
-            |last| Ok(Some(last)),
-        ),
+        (Err(_), _) if part == "-" => match items(node)?.len() {
+            0 => Err(invalid("a field path names the last element of an empty list")),
+            length => Ok(Some(length - 1)),
+        },
         (Err(_), _) if part == "*" => Err(invalid("a wildcard where one field is meant")),
         (Err(_), Some(element)) => {
             let (name, value) = element?;
@@ -93,8 +91,8 @@ pub(super) fn items(node: &Node) -> Result<&[Node]> {
     node.as_list().map(|list| list.items.as_slice()).ok_or_else(|| wrong_kind("a sequence", node))
 }
 
-/// Name and value of a part like `[name=value]`.
-pub(super) fn element(part: &str) -> Option<Result<(&str, &str)>> {
+/// Parses a part of the form `[name=value]`. Returns `None` if it has no brackets.
+pub(super) fn parse_element_selector(part: &str) -> Option<Result<(&str, &str)>> {
     let inner = part.strip_prefix('[').filter(|_| part.ends_with(']'))?;
     let inner = inner.strip_suffix(']').unwrap_or(inner);
     Some(inner.split_once('=').ok_or_else(|| invalid(format!("`{part}` in a field path has no `=`"))))

@@ -1,7 +1,7 @@
-//! Field specs: which fields of which kinds a transformer writes, and the walk to them.
+//! Field specs tell a transformer which fields to write, such as `spec/template/metadata/labels` of a `Deployment`.
 //!
-//! The default tables are data (`tables/configuration.json`). The walk creates what a spec says may be created; what is
-//! written at its end is the caller's.
+//! This module walks to those fields and creates them if the spec allows it. The transformer supplies the write.
+//! The default specs are in `tables/configuration.json`.
 
 use std::sync::Arc;
 
@@ -11,11 +11,10 @@ use super::error::{Result, invalid, unsupported};
 use super::id::{Gvk, is_selected};
 use super::node::{List, Map, Node, Scalar, Tag};
 
-/// A field of some kinds.
+/// A field path and the kinds that it applies to. An empty group, version or kind matches anything.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct FieldSpec {
-    /// Which kinds: empty parts match anything.
     pub(super) group: String,
     pub(super) version: String,
     pub(super) kind: String,
@@ -25,15 +24,15 @@ pub(super) struct FieldSpec {
     pub(super) create: bool,
 }
 
-/// What is done to the fields at the end of a path.
-pub(super) type Set<'a> = &'a mut dyn FnMut(&mut Node) -> Result<()>;
+/// A callback that writes the field at the end of a path.
+pub(super) type FieldSetter<'a> = &'a mut dyn FnMut(&mut Node) -> Result<()>;
 
-/// What a missing or null field at the end of a path becomes.
+/// The node to create for a missing or null field at the end of a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Create {
-    /// Nothing: it stays as it is.
+pub(super) enum CreateMode {
+    /// Leave the field missing or null.
     Nothing,
-    /// A scalar with this tag, given to null fields.
+    /// A scalar. The tag is only used when it replaces a null.
     Scalar(Tag),
     Map,
 }
@@ -42,14 +41,14 @@ fn read_path<'de, D: Deserializer<'de>>(source: D) -> Result<Arc<[String]>, D::E
     String::deserialize(source).map(|path| split_unescaped(&path, '/').into())
 }
 
-/// Splits a path at a mark that has no backslash in front.
-pub(super) fn split_unescaped(path: &str, mark: char) -> Vec<String> {
+/// Splits a path at each separator that is not escaped with a backslash.
+pub(super) fn split_unescaped(path: &str, separator: char) -> Vec<String> {
     let mut parts: Vec<String> = Vec::new();
-    for part in path.split(mark) {
+    for part in path.split(separator) {
         match parts.last_mut() {
             Some(last) if last.ends_with('\\') => {
                 last.pop();
-                last.push(mark);
+                last.push(separator);
                 last.push_str(part);
             }
             _ => parts.push(part.to_owned()),
@@ -58,12 +57,13 @@ pub(super) fn split_unescaped(path: &str, mark: char) -> Vec<String> {
     parts
 }
 
-/// Adds specs, each unless one for the same field and the same or fewer kinds is there.
+/// Adds each incoming spec, unless `specs` has one with the same path for the same kinds or a subset of them.
 pub(super) fn merge(specs: &mut Vec<FieldSpec>, incoming: &[FieldSpec]) -> Result<()> {
     for spec in incoming {
-        let is_known = |known: &&FieldSpec| is_selected(known.kinds(), spec.kinds()) && known.path == spec.path;
-        match specs.iter().find(is_known) {
-            Some(known) if known.create != spec.create => return Err(invalid("conflicting fieldspecs")),
+        let overlaps =
+            |existing: &&FieldSpec| is_selected(existing.gvk_parts(), spec.gvk_parts()) && existing.path == spec.path;
+        match specs.iter().find(overlaps) {
+            Some(existing) if existing.create != spec.create => return Err(invalid("conflicting fieldspecs")),
             Some(_) => {}
             None => specs.push(spec.clone()),
         }
@@ -72,77 +72,83 @@ pub(super) fn merge(specs: &mut Vec<FieldSpec>, incoming: &[FieldSpec]) -> Resul
 }
 
 impl FieldSpec {
-    pub(super) fn kinds(&self) -> [&str; 3] {
+    pub(super) fn gvk_parts(&self) -> [&str; 3] {
         [&self.group, &self.version, &self.kind]
     }
 
-    /// Whether the spec is for a kind.
-    pub(super) fn is_for(&self, gvk: &Gvk) -> bool {
-        is_selected(gvk.parts(), self.kinds())
+    pub(super) fn applies_to(&self, gvk: &Gvk) -> bool {
+        is_selected(gvk.parts(), self.gvk_parts())
     }
 
     /// Refuses paths with parts that kustomize would take for indices or wildcards.
     pub(super) fn check(&self) -> Result<()> {
-        // A path with a slash in front is another path when specs are merged, and the same one when they are followed.
-        let is_odd = |part: &String| {
+        // A leading slash is refused too: kustomize ignores it when it follows a path, but not when it merges specs.
+        let is_unsupported = |part: &String| {
             let name = part.strip_suffix("[]").unwrap_or(part);
             name.parse::<i64>().is_ok() || name.contains(['[', ']', '*', ' ', '\t']) || name == "-" || name.is_empty()
         };
-        let path = || unsupported(format!("the path `{}` in a field spec", self.path.join("/")));
-        if self.path.iter().any(is_odd) { Err(path()) } else { Ok(()) }
+        if self.path.iter().any(is_unsupported) {
+            return Err(unsupported(format!("the path `{}` in a field spec", self.path.join("/"))));
+        }
+        Ok(())
     }
 
     /// Calls `set` on the nodes at the path, if the kind matches.
-    pub(super) fn apply(&self, gvk: &Gvk, node: &mut Node, create: Create, set: Set<'_>) -> Result<()> {
-        if !self.is_for(gvk) {
+    pub(super) fn apply(&self, gvk: &Gvk, node: &mut Node, create: CreateMode, set: FieldSetter<'_>) -> Result<()> {
+        if !self.applies_to(gvk) {
             return Ok(());
         }
-        let create = if self.create { create } else { Create::Nothing };
+        let create = if self.create { create } else { CreateMode::Nothing };
         descend(node, &self.path, create, set)
     }
 }
 
-/// Walks down one path.
-pub(super) fn descend(node: &mut Node, path: &[String], create: Create, set: Set<'_>) -> Result<()> {
+/// Calls `set` on the nodes at `path`. At a list, the path continues in every element.
+pub(super) fn descend(node: &mut Node, path: &[String], create: CreateMode, set: FieldSetter<'_>) -> Result<()> {
     let Some((part, rest)) = path.split_first() else { return set(node) };
     match node {
         _ if node.is_null() => Ok(()),
         Node::Scalar(_) => Err(invalid(format!("expected a sequence or mapping above `{part}`"))),
         Node::List(list) => list.items.iter_mut().try_for_each(|item| descend(item, path, create, set)),
-        Node::Map(map) => match field(map, part, create, rest.is_empty())? {
+        Node::Map(map) => match get_or_create_field(map, part, create, rest.is_empty())? {
             Some(next) => descend(next, rest, create, set),
             None => Ok(()),
         },
     }
 }
 
-/// The field for one part of a path, created or turned from null where that is due.
-fn field<'a>(map: &'a mut Map, part: &str, create: Create, ends_here: bool) -> Result<Option<&'a mut Node>> {
+/// Returns the field for one part of a path. A `[]` suffix marks a list, which only replaces a null and is never added.
+fn get_or_create_field<'a>(
+    map: &'a mut Map,
+    part: &str,
+    create: CreateMode,
+    is_last_part: bool,
+) -> Result<Option<&'a mut Node>> {
     let name = part.strip_suffix("[]").unwrap_or(part);
     if name.is_empty() {
         return Err(invalid("cannot set or create an empty field name"));
     }
     let is_list = name.len() < part.len();
     let create = match create {
-        _ if is_list => Create::Nothing,
-        Create::Nothing => Create::Nothing,
-        create if ends_here => create,
-        _ => Create::Map,
+        _ if is_list => CreateMode::Nothing,
+        CreateMode::Nothing => CreateMode::Nothing,
+        create if is_last_part => create,
+        _ => CreateMode::Map,
     };
     if map.get(name).is_none() {
         match create {
-            Create::Map => map.push(name, Node::empty_map()),
-            Create::Scalar(_) => map.push(name, Node::Scalar(Scalar::bare(""))),
-            Create::Nothing => return Ok(None),
+            CreateMode::Map => map.push(name, Node::empty_map()),
+            CreateMode::Scalar(_) => map.push(name, Node::Scalar(Scalar::untagged(""))),
+            CreateMode::Nothing => return Ok(None),
         }
     }
     let mut field = map.get_mut(name);
     if let Some(field) = field.as_deref_mut().filter(|field| field.is_null()) {
         match create {
-            Create::Map => *field = Node::empty_map(),
-            Create::Scalar(tag) => *field = Node::Scalar(Scalar { tag, ..Scalar::bare(field.text()) }),
-            Create::Nothing if is_list => *field = Node::List(List::default()),
-            Create::Nothing => {}
+            CreateMode::Map => *field = Node::empty_map(),
+            CreateMode::Scalar(tag) => *field = Node::Scalar(Scalar { tag, ..Scalar::untagged(field.text()) }),
+            CreateMode::Nothing if is_list => *field = Node::List(List::default()),
+            CreateMode::Nothing => {}
         }
     }
     Ok(field)

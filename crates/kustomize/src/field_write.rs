@@ -1,32 +1,33 @@
-//! The writes kustomize makes to trees, with their side effects: kept styles, shared nodes, created parents.
+//! The basic writes to YAML nodes that the transformers use.
 //!
-//! Used by the transformers. Each function is one write of kustomize's; none of them decides whether to write.
+//! Each reproduces the side effects of the same write in kustomize, such as keeping the old quoting style, because
+//! they can change the type of a value in the output.
 
 use std::sync::Arc;
 
-use super::budget::Budget;
+use super::budget::NodeBudget;
 use super::error::{BuildError, Result, invalid};
 use super::node::{Map, Node, Scalar, Style, Tag};
 use super::options::Limits;
 use super::parse;
-use super::resolve::{Dialect, Resolved, resolve};
+use super::resolve::{Dialect, ResolvedScalar, resolve};
 
 /// Returns the map at `key`, created when absent.
 pub(super) fn lookup_or_create_map<'a>(node: &'a mut Node, key: &str) -> Result<&'a mut Map> {
     let Node::Map(map) = node else { return Err(wrong_kind("a mapping", node)) };
-    let at = map.entries.iter().position(|(name, _)| &*name.value == key).unwrap_or_else(|| {
+    let index = map.entries.iter().position(|(name, _)| &*name.value == key).unwrap_or_else(|| {
         map.push(key, Node::empty_map());
         map.entries.len() - 1
     });
-    match &mut map.entries[at].1 {
+    match &mut map.entries[index].1 {
         Node::Map(inner) => Ok(inner),
         other => Err(wrong_kind("a mapping", other)),
     }
 }
 
-/// The error for a node of another kind than a path needs.
+/// Returns the error for a node of the wrong type.
 pub(super) fn wrong_kind(expected: &str, node: &Node) -> BuildError {
-    invalid(format!("wrong node kind: expected {expected} but got {}", node.kind_word()))
+    invalid(format!("wrong node kind: expected {expected} but got {}", node.type_name()))
 }
 
 /// Writes over the content of a scalar, keeping its style.
@@ -37,7 +38,7 @@ pub(super) fn set_scalar(node: &mut Node, value: &str, tag: Tag) -> Result<()> {
     Ok(())
 }
 
-/// Sets an annotation as kustomize sets its notes.
+/// Sets an annotation in the way that kustomize sets its build annotations.
 pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<()> {
     lookup_or_create_map(node, "metadata")?;
     let metadata = node.as_map_mut().and_then(|map| map.get_mut("metadata")).expect("it is there");
@@ -53,66 +54,69 @@ pub(super) fn set_annotation(node: &mut Node, key: &str, value: &str) -> Result<
     Ok(())
 }
 
-/// Sets a text field of a mapping; an existing scalar keeps its style and identity, a new one is quoted where YAML 1.1
-/// would not read a string.
+/// Sets a string field. An existing scalar keeps its style and stays shared. A new one is quoted if it is ambiguous.
 pub(super) fn set_text(map: &mut Map, key: &str, value: &str) {
-    let mut new = Node::Scalar(Scalar::bare(value));
+    let mut new = Node::Scalar(Scalar::untagged(value));
     match map.get_mut(key) {
-        Some(Node::Scalar(scalar)) => (scalar.value, scalar.tag) = (value.into(), Tag::None),
+        Some(Node::Scalar(scalar)) => {
+            scalar.value = value.into();
+            scalar.tag = Tag::None;
+        }
         Some(other) => *other = new,
         None => {
-            quote_if_odd(&mut new);
+            quote_if_ambiguous(&mut new);
             map.push(key, new);
         }
     }
 }
 
-/// Returns a new string, in the form kustomize gives one.
-pub(super) fn text_node(text: &str) -> Node {
+/// Returns a string node with the style that kustomize chooses for new strings.
+pub(super) fn string_node(text: &str) -> Node {
     let style = if text.contains('\n') { Style::Literal } else { Style::Plain };
     let mut node = Node::Scalar(Scalar { style, ..Scalar::string(text) });
-    quote_if_odd(&mut node);
+    quote_if_ambiguous(&mut node);
     node
 }
 
 /// Quotes a plain string that YAML 1.1 would not read as one, as kustomize does with every node it sets in a map.
-pub(super) fn quote_if_odd(node: &mut Node) {
+pub(super) fn quote_if_ambiguous(node: &mut Node) {
     if let Node::Scalar(scalar) = node
         && scalar.style == Style::Plain
         && matches!(scalar.tag, Tag::Str | Tag::None)
-        && is_odd(&scalar.value)
+        && is_ambiguous(&scalar.value)
     {
         scalar.style = Style::Quoted;
     }
 }
 
 /// Whether YAML 1.1 reads a text as something other than a string.
-fn is_odd(text: &str) -> bool {
+fn is_ambiguous(text: &str) -> bool {
     if text.is_empty() || text.contains('\n') {
         return false;
     }
-    // go-yaml v2 hands out a time as the text it was written as, unless it is asked for a time.
-    let is_other = |text: &str| !matches!(resolve(text, Dialect::V2), Resolved::Str | Resolved::Time(_));
-    if is_other(text) {
+    // go-yaml v2 decodes a timestamp as a string unless the destination is a time.
+    let is_non_string =
+        |text: &str| !matches!(resolve(text, Dialect::V2), ResolvedScalar::Str | ResolvedScalar::Time(_));
+    if is_non_string(text) {
         return true;
     }
     let may_have_structure = text.contains([':', '-', '#', '[', '{', '?', '.']);
     may_have_structure
-        && match parse::document(text, Dialect::V2, false, &Budget::new(&Limits::default())) {
+        && match parse::document(text, Dialect::V2, false, &NodeBudget::new(&Limits::default())) {
             Ok(None | Some(Node::Map(_) | Node::List(_))) => true,
-            Ok(Some(Node::Scalar(scalar))) => scalar.style == Style::Plain && is_other(&scalar.value),
+            Ok(Some(Node::Scalar(scalar))) => scalar.style == Style::Plain && is_non_string(&scalar.value),
             Err(_) => false,
         }
 }
 
-/// Writes that went to shared scalars and are owed to the scalars that share with them.
+/// Writes to shared scalars that still have to be copied to the other scalars with the same `Scalar::shared_id`.
 #[derive(Debug, Default)]
-pub(super) struct Touched(Vec<Scalar>);
+pub(super) struct SharedWrites(Vec<Scalar>);
 
-impl Touched {
-    /// Notes a scalar that was written to.
-    pub(super) fn note(&mut self, scalar: &Scalar) {
-        if scalar.share != 0 {
+impl SharedWrites {
+    /// Records the new content of a scalar if it is shared.
+    pub(super) fn record(&mut self, scalar: &Scalar) {
+        if scalar.shared_id != 0 {
             self.0.push(scalar.clone());
         }
     }
@@ -121,12 +125,13 @@ impl Touched {
     pub(super) fn overwrite(&mut self, field: &mut Node, new: Node) {
         match (field, new) {
             (Node::Scalar(old), Node::Scalar(new)) => {
-                (old.value, old.tag) = (new.value, new.tag);
-                self.note(old);
+                old.value = new.value;
+                old.tag = new.tag;
+                self.record(old);
             }
             (field, Node::Scalar(new)) => *field = Node::Scalar(Scalar { style: Style::Plain, ..new }),
             (field, mut new) => {
-                // The new collection has the brackets of the node it replaces.
+                // The new collection inherits block or flow style from the node that it replaces.
                 match &mut new {
                     Node::Map(map) => map.is_flow = field.is_flow(),
                     Node::List(list) => list.is_flow = field.is_flow(),
@@ -137,13 +142,13 @@ impl Touched {
         }
     }
 
-    /// Pays what is owed within `node`.
-    pub(super) fn settle(&mut self, node: &mut Node) {
+    /// Copies the recorded writes to all scalars in `node` with the same id. The last write wins.
+    pub(super) fn propagate(&mut self, node: &mut Node) {
         if self.0.is_empty() {
             return;
         }
         node.each_scalar(&mut |scalar| {
-            if let Some(last) = self.0.iter().rev().find(|last| last.share == scalar.share) {
+            if let Some(last) = self.0.iter().rev().find(|last| last.shared_id == scalar.shared_id) {
                 scalar.clone_from(last);
             }
         });

@@ -1,14 +1,14 @@
-//! The one door through which a build reads: a small interface over a git tree, a folder, or memory.
+//! The file system interface of a build, which can be backed by a Git tree, a folder or memory.
 //!
-//! First stage of a build. `Files` never follow links, never cache, and never take a failed read for an absent file; `follow`
-//! goes through links for them, inside the tree.
+//! An implementation of [`Files`] does not follow links or cache, and never reports a failed read as a missing file.
+//! [`follow`] resolves symbolic links and keeps them inside the tree.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::error::{Result, invalid, over_limit};
 
-/// What a path holds.
+/// The type of a directory entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Entry {
     /// A file; `id` is its git blob id where there is one (the key of the shared parse cache).
@@ -20,7 +20,7 @@ pub enum Entry {
     Folder,
     /// A symbolic link.
     Link {
-        /// What the link says, as written.
+        /// The unresolved target of the link.
         target: String,
     },
     /// A git submodule: its content is not in this tree.
@@ -39,35 +39,35 @@ pub struct ReadError {
 
 /// A read-only tree of files: a git tree, a folder, or memory.
 pub trait Files {
-    /// Returns what `path` holds; `None` when it is absent. The path is relative, '/'-separated and normalised, "" is
-    /// the top. Links are not followed.
+    /// Returns the entry at `path`, or `None` if it does not exist. Links are not followed.
+    /// The path is relative, normalised and separated by `/`. The empty path is the top folder.
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError>;
     /// Returns the bytes of a file.
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError>;
     /// Returns the names in a folder, sorted.
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError>;
-    /// Returns the bytes a file has, where that is known without reading it: what is too long is never read.
+    /// Returns the size of a file if it is known without reading, so that an oversized file is never read.
     fn size(&self, _path: &str) -> Result<Option<u64>, ReadError> {
         Ok(None)
     }
 }
 
-/// Where a path leads.
+/// The result of resolving a path.
 pub struct Followed {
     /// The path, links resolved.
     pub path: String,
-    /// What is there.
+    /// The entry at that path.
     pub entry: Entry,
-    /// The links on the way.
+    /// The paths of the links that were followed.
     pub links: Vec<String>,
 }
 
-/// Follows a path through so many links at most, inside the tree; `None` where nothing is there.
-pub fn follow(files: &dyn Files, path: &str, most_links: usize) -> Result<Option<Followed>> {
-    let mut todo: Vec<String> = path.split('/').rev().map(str::to_owned).collect();
+/// Resolves a path through at most `max_links` symbolic links. Returns `None` if it does not exist.
+pub fn follow(files: &dyn Files, path: &str, max_links: usize) -> Result<Option<Followed>> {
+    let mut remaining: Vec<String> = path.split('/').rev().map(str::to_owned).collect();
     let mut found = Followed { path: String::new(), entry: Entry::Folder, links: Vec::new() };
-    while let Some(part) = todo.pop() {
-        let outside = |link: &str| invalid(format!("symbolic link `{link}` leaves the repository"));
+    while let Some(part) = remaining.pop() {
+        let outside_error = |link: &str| invalid(format!("symbolic link `{link}` leaves the repository"));
         if part.is_empty() || part == "." {
             continue;
         }
@@ -76,25 +76,28 @@ pub fn follow(files: &dyn Files, path: &str, most_links: usize) -> Result<Option
         }
         if part == ".." {
             let link = found.links.last().map_or(path, String::as_str);
-            found.path = parent(&found.path).ok_or_else(|| outside(link))?.to_owned();
+            found.path = parent(&found.path).ok_or_else(|| outside_error(link))?.to_owned();
             continue;
         }
         let next = if found.path.is_empty() { part } else { format!("{}/{part}", found.path) };
         match files.entry(&next)? {
             None => return Ok(None),
             Some(Entry::Submodule) => {
-                let fact = format!("`{next}` is a submodule: its files are not in this repository");
-                return Err(invalid(fact));
+                let message = format!("`{next}` is a submodule: its files are not in this repository");
+                return Err(invalid(message));
             }
-            Some(Entry::Link { target }) if target.starts_with('/') => return Err(outside(&next)),
-            Some(Entry::Link { .. }) if found.links.len() == most_links => {
-                return Err(over_limit(format!("{most_links} links")));
+            Some(Entry::Link { target }) if target.starts_with('/') => return Err(outside_error(&next)),
+            Some(Entry::Link { .. }) if found.links.len() == max_links => {
+                return Err(over_limit(format!("{max_links} links")));
             }
             Some(Entry::Link { target }) => {
-                todo.extend(target.split('/').rev().map(str::to_owned));
+                remaining.extend(target.split('/').rev().map(str::to_owned));
                 found.links.push(next);
             }
-            Some(entry) => (found.path, found.entry) = (next, entry),
+            Some(entry) => {
+                found.path = next;
+                found.entry = entry;
+            }
         }
     }
     Ok(Some(found))
@@ -120,22 +123,23 @@ impl Files for Memory {
         if self.0.contains_key(path) {
             return Ok(Some(Entry::File { id: None }));
         }
-        Ok((path.is_empty() || below(&self.0, path).next().is_some()).then_some(Entry::Folder))
+        Ok((path.is_empty() || files_under(&self.0, path).next().is_some()).then_some(Entry::Folder))
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        self.0.get(path).map(|bytes| Arc::from(bytes.as_slice())).ok_or_else(|| absent(path))
+        self.0.get(path).map(|bytes| Arc::from(bytes.as_slice())).ok_or_else(|| not_found_error(path))
     }
 
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
-        let names: BTreeMap<String, Entry> = below(&self.0, path).map(|(path, _)| first(path)).collect();
+        let names: BTreeMap<String, Entry> =
+            files_under(&self.0, path).map(|(path, _)| first_component(path)).collect();
         Ok(names.into_iter().collect())
     }
 }
 
 /// `base` with some files replaced or removed.
 pub struct Patched<'a> {
-    /// The tree below.
+    /// The unchanged tree.
     pub base: &'a dyn Files,
     /// New contents by path; `None` removes the file.
     pub changes: BTreeMap<String, Option<Vec<u8>>>,
@@ -145,14 +149,16 @@ impl Files for Patched<'_> {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
         match self.changes.get(path) {
             Some(change) => Ok(change.as_ref().map(|_| Entry::File { id: None })),
-            None if below(&self.changes, path).any(|(_, change)| change.is_some()) => Ok(Some(Entry::Folder)),
+            None if files_under(&self.changes, path).any(|(_, change)| change.is_some()) => Ok(Some(Entry::Folder)),
             None => self.base.entry(path),
         }
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
         match self.changes.get(path) {
-            Some(change) => change.as_ref().map(|bytes| Arc::from(bytes.as_slice())).ok_or_else(|| absent(path)),
+            Some(change) => {
+                change.as_ref().map(|bytes| Arc::from(bytes.as_slice())).ok_or_else(|| not_found_error(path))
+            }
             None => self.base.read(path),
         }
     }
@@ -162,8 +168,8 @@ impl Files for Patched<'_> {
         if self.base.entry(path)? == Some(Entry::Folder) {
             names.extend(self.base.list(path)?);
         }
-        for (path, change) in below(&self.changes, path) {
-            match (change, first(path)) {
+        for (path, change) in files_under(&self.changes, path) {
+            match (change, first_component(path)) {
                 (Some(_), (name, entry)) => drop(names.insert(name, entry)),
                 (None, (name, Entry::File { .. })) => drop(names.remove(&name)),
                 (None, _) => {}
@@ -177,21 +183,20 @@ impl Files for Patched<'_> {
     }
 }
 
-/// The files below a folder, by their paths in it.
-fn below<'a, T>(files: &'a BTreeMap<String, T>, folder: &str) -> impl Iterator<Item = (&'a str, &'a T)> {
+/// Returns all files under a folder, with paths relative to it.
+fn files_under<'a, T>(files: &'a BTreeMap<String, T>, folder: &str) -> impl Iterator<Item = (&'a str, &'a T)> {
     let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-    files.range(prefix.clone()..).map_while(move |(path, held)| Some((path.strip_prefix(&prefix)?, held)))
+    files.range(prefix.clone()..).map_while(move |(path, content)| Some((path.strip_prefix(&prefix)?, content)))
 }
 
-/// The first name of a path, and what it holds.
-fn first(path: &str) -> (String, Entry) {
+/// Returns the first component of a file's path, and whether it is a folder or the file itself.
+fn first_component(path: &str) -> (String, Entry) {
     match path.split_once('/') {
         Some((name, _)) => (name.to_owned(), Entry::Folder),
         None => (path.to_owned(), Entry::File { id: None }),
     }
 }
 
-/// The error for a read of a file that is not there.
-fn absent(path: &str) -> ReadError {
+fn not_found_error(path: &str) -> ReadError {
     ReadError { path: path.to_owned(), reason: "no such file".to_owned() }
 }

@@ -1,7 +1,7 @@
-//! What a folded block scalar becomes when kustomize writes it and reads it back.
+//! Reproduces a go-yaml v3 bug that changes a folded block scalar (`>`) when kustomize writes it and reads it back.
 //!
-//! go-yaml v3 looks at the first line of the text, not at the next one, when it decides whether a break needs a second
-//! one (`emitterc.go`, `yaml_emitter_write_folded_scalar`); a block with more-indented lines gains blank lines.
+//! To decide whether to double a line break, the emitter checks the indentation of the first line instead of the next
+//! line (`yaml_emitter_write_folded_scalar` in `emitterc.go`). So a block with indented lines gains or loses line breaks.
 
 use super::scalar_form::allows_block;
 
@@ -14,24 +14,28 @@ pub(super) fn round_trip(text: &str) -> String {
     let starts_indented = is_indented(text.trim_start_matches('\n'));
     let mut out = String::new();
     // Whether the last line that is not empty began at the base indentation.
-    let mut after_base = false;
+    let mut after_unindented = false;
     let mut breaks = 0;
     for line in text.split_inclusive('\n') {
-        if let Some(line) = Some(line.trim_end_matches('\n')).filter(|line| !line.is_empty()) {
-            let count = match (after_base, starts_indented, is_indented(line)) {
+        let content = line.trim_end_matches('\n');
+        if !content.is_empty() {
+            let count = match (after_unindented, starts_indented, is_indented(content)) {
                 (true, false, true) => breaks + 1,
                 (true, true, false) => breaks - 1,
                 _ => breaks,
             };
-            out.push_str(if count < breaks && count == 0 { " " } else { "" });
+            if breaks > 0 && count == 0 {
+                // A single line break is folded into a space.
+                out.push(' ');
+            }
             out.extend(std::iter::repeat_n('\n', count));
-            out.push_str(line);
-            after_base = !is_indented(line);
+            out.push_str(content);
+            after_unindented = !is_indented(content);
             breaks = 0;
         }
         breaks += usize::from(line.ends_with('\n'));
     }
-    let is_doubled = breaks > 1 && after_base && !starts_indented;
+    let is_doubled = breaks > 1 && after_unindented && !starts_indented;
     out.extend(std::iter::repeat_n('\n', breaks + usize::from(is_doubled)));
     out
 }
@@ -41,7 +45,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shows_the_emitter_s_fault() {
+    fn reproduces_the_line_break_bug_of_go_yaml() {
         assert_eq!(round_trip("a b\n"), "a b\n");
         assert_eq!(round_trip("a\n  b\nc\n"), "a\n\n  b\nc\n");
         assert_eq!(round_trip("a\n\nb\n"), "a\n\nb\n");

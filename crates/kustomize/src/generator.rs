@@ -1,24 +1,23 @@
-//! `ConfigMap` and `Secret` generators: their settings and the objects they make.
+//! Creates the objects of `configMapGenerator` and `secretGenerator`.
 //!
-//! Values may be secret: no message here holds one.
+//! Generated values may be secret, so error messages never include them.
 
 use std::collections::BTreeMap;
 
 use base64::Engine as _;
 use serde::Deserialize;
 
-use super::absorb::absorb;
-use super::accumulate::{Accumulator, Target};
-use super::budget::weight;
-use super::collection::Collection;
+use super::accumulate::{Accumulator, BuildTarget};
+use super::budget::string_cost;
+use super::collection::ObjectCollection;
 use super::error::{Result, invalid};
-use super::field_write::{lookup_or_create_map, text_node};
-use super::key_value::{self, Pair};
+use super::field_write::{lookup_or_create_map, string_node};
+use super::generator_behavior::add_generated;
+use super::generator_data::{self, DataPair};
 use super::node::{Map, Node, Scalar, Style, Tag};
-use super::object::{BEHAVIOR, ENABLED, NEEDS_HASH, Object, Texts};
+use super::object::{BEHAVIOR, ENABLED, NEEDS_HASH, Object, StringMap};
 
-/// Letters of base64 in one line.
-const LINE: usize = 70;
+const BASE64_LINE_LENGTH: usize = 70;
 
 /// The field `generatorOptions`, or the `options` of one generator.
 #[derive(Debug, Clone, Default, Deserialize)]
@@ -39,22 +38,23 @@ pub(super) struct Generator {
     behavior: String,
     /// The type of a Secret.
     pub(super) r#type: String,
-    /// `key=value` texts.
+    /// Entries of the form `key=value`.
     pub(super) literals: Vec<String>,
-    /// `[key=]path` texts.
+    /// Entries of the form `[key=]path`.
     pub(super) files: Vec<String>,
-    /// Paths of files with one `key=value` a line.
+    /// Paths of files with one `key=value` per line.
     pub(super) envs: Vec<String>,
     pub(super) env: String,
     pub(super) options: GeneratorOptions,
 }
 
 impl GeneratorOptions {
-    /// Adds the options of the kustomization: its texts give way, its switches win.
+    /// Merges in the kustomization's `generatorOptions`. Own labels and annotations win. A flag is on if either sets it.
     pub(super) fn add(&mut self, shared: &Self) {
-        for (own, shared) in [(&mut self.labels, &shared.labels), (&mut self.annotations, &shared.annotations)] {
-            let first = std::mem::replace(own, shared.clone());
-            own.extend(first);
+        for (entries, shared) in [(&mut self.labels, &shared.labels), (&mut self.annotations, &shared.annotations)] {
+            for (key, value) in shared {
+                entries.entry(key.clone()).or_insert_with(|| value.clone());
+            }
         }
         self.disable_name_suffix_hash |= shared.disable_name_suffix_hash;
         self.immutable |= shared.immutable;
@@ -62,18 +62,24 @@ impl GeneratorOptions {
 }
 
 impl Accumulator<'_> {
-    /// Makes an object, a `ConfigMap` or a `Secret`, and takes it into the collection.
-    pub(super) fn generate(&self, target: &Target, kind: &str, from: &Generator, all: &mut Collection) -> Result<()> {
-        if from.name.is_empty() {
+    /// Generates a `ConfigMap` or a `Secret` and adds it to the collection.
+    pub(super) fn generate(
+        &self,
+        target: &BuildTarget,
+        kind: &str,
+        generator: &Generator,
+        collection: &mut ObjectCollection,
+    ) -> Result<()> {
+        if generator.name.is_empty() {
             return Err(invalid("a generator has no `name`"));
         }
-        let mut pairs = key_value::pairs(from, self.loader, target)?;
+        let mut pairs = generator_data::load_pairs(generator, self.loader, target)?;
         pairs.sort();
-        self.budget.take(pairs.iter().map(|(key, value)| 2 + weight(key) + value.len() / 64).sum())?;
-        absorb(
-            from.behavior(),
-            all,
-            from.object(kind, &pairs, &target.file)?,
+        self.budget.take(pairs.iter().map(|(key, value)| 2 + string_cost(key) + value.len() / 64).sum())?;
+        add_generated(
+            generator.behavior(),
+            collection,
+            generator.build_object(kind, &pairs, &target.file)?,
             self.options.limits.objects,
             self.versions,
         )
@@ -81,22 +87,22 @@ impl Accumulator<'_> {
 }
 
 impl Generator {
-    /// What happens if an object of the name is there already.
+    /// Returns `merge`, `replace` or `create`. Like kustomize, it treats unknown values as `create`.
     fn behavior(&self) -> &str {
         if matches!(self.behavior.as_str(), "merge" | "replace") { &self.behavior } else { "create" }
     }
 
-    /// The object, with the notes that kustomize keeps in its annotations.
-    fn object(&self, kind: &str, pairs: &[Pair], file: &str) -> Result<Object> {
+    /// Builds the object, including its build annotations.
+    fn build_object(&self, kind: &str, pairs: &[DataPair], file: &str) -> Result<Object> {
         let mut map = Map::default();
-        map.push("apiVersion", text_node("v1"));
-        map.push("kind", text_node(kind));
+        map.push("apiVersion", string_node("v1"));
+        map.push("kind", string_node(kind));
         if kind == "Secret" {
-            map.push("type", text_node(if self.r#type.is_empty() { "Opaque" } else { &self.r#type }));
+            map.push("type", string_node(if self.r#type.is_empty() { "Opaque" } else { &self.r#type }));
             map.push("data", Node::empty_map());
         }
         if self.options.immutable {
-            map.push("immutable", Node::Scalar(Scalar { tag: Tag::Bool, ..Scalar::bare("true") }));
+            map.push("immutable", Node::Scalar(Scalar { tag: Tag::Bool, ..Scalar::untagged("true") }));
         }
         let mut node = Node::Map(map);
         for (key, value) in pairs {
@@ -105,39 +111,39 @@ impl Generator {
                 Err(_) if kind == "ConfigMap" => ("binaryData", base64_lines(value)),
                 _ => ("data", base64_lines(value)),
             };
-            lookup_or_create_map(&mut node, field)?.push(key, text_node(&text));
+            lookup_or_create_map(&mut node, field)?.push(key, string_node(&text));
         }
         let metadata = lookup_or_create_map(&mut node, "metadata")?;
-        metadata.push("name", text_node(&self.name));
+        metadata.push("name", string_node(&self.name));
         if !self.namespace.is_empty() {
-            metadata.push("namespace", text_node(&self.namespace));
+            metadata.push("namespace", string_node(&self.namespace));
         }
         if !self.options.labels.is_empty() {
             let quoted = |text: &String| Node::Scalar(Scalar { style: Style::Quoted, ..Scalar::string(text) });
-            let labels = self.options.labels.iter().map(|(key, value)| (Scalar::bare(key), quoted(value)));
+            let labels = self.options.labels.iter().map(|(key, value)| (Scalar::untagged(key), quoted(value)));
             metadata.push("labels", Node::Map(Map { entries: labels.collect(), is_flow: false }));
         }
         let annotations =
             self.options.annotations.iter().map(|(key, value)| (key.as_str().into(), value.as_str().into()));
-        let mut annotations: Texts = annotations.collect();
+        let mut annotations: StringMap = annotations.collect();
         if !self.options.disable_name_suffix_hash {
             annotations.insert(NEEDS_HASH.into(), ENABLED.into());
         }
         annotations.insert(BEHAVIOR.into(), self.behavior().into());
         let mut object = Object::new(node, file.to_owned());
-        object.set_texts("annotations", &annotations)?;
+        object.set_metadata_map("annotations", &annotations)?;
         Ok(object)
     }
 }
 
-/// Base64 in lines, as kustomize breaks it.
+/// Encodes bytes as base64, wrapped as kustomize wraps it.
 pub(super) fn base64_lines(bytes: &[u8]) -> String {
     let text = base64::engine::general_purpose::STANDARD.encode(bytes);
-    if text.len() < LINE {
+    if text.len() < BASE64_LINE_LENGTH {
         return text;
     }
     text.as_bytes()
-        .chunks(LINE)
+        .chunks(BASE64_LINE_LENGTH)
         .flat_map(|line| [line, b"\n".as_slice()])
         .flatten()
         .map(|byte| char::from(*byte))

@@ -1,28 +1,27 @@
-//! The name suffix of generated objects: a hash over their content, so that a new content is a new name.
+//! Appends a hash of the content to the names of generated objects, using the same algorithm as kustomize.
 //!
-//! Runs once, at the root, before name references follow. What is hashed, and how it is written for that, is kustomize's.
+//! This runs once for the top-level kustomization, before name references are updated.
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::{Result, unsupported};
-use super::json::{self, Writing};
+use super::json::{self, RoundTrip};
 use super::node::{Node, Tag};
 use super::number;
 use super::object::{ENABLED, NEEDS_HASH, Object};
 
-/// Letters of a hash that stay in a name.
-const LENGTH: usize = 10;
+const SUFFIX_LENGTH: usize = 10;
 
-/// Hexadecimal digits, those replaced that could make words or look like numbers.
-const LETTERS: &[u8; 16] = b"gh2k456789mbcdtf";
+/// Hexadecimal digits with `0`, `1`, `3`, `a` and `e` replaced, so that a suffix is unlikely to spell a word.
+const ALPHABET: &[u8; 16] = b"gh2k456789mbcdtf";
 
-/// Adds the suffix to every object that asks for one.
-pub(super) fn add_suffixes(collection: &mut Collection) -> Result<()> {
+/// Adds the suffix to every object that its generator marked for one.
+pub(super) fn add_suffixes(collection: &mut ObjectCollection) -> Result<()> {
     for object in &mut collection.objects {
         if object.annotation(NEEDS_HASH) == Some(ENABLED) {
-            let name = format!("{}-{}", object.name(), suffix(object)?);
+            let name = format!("{}-{}", object.name(), compute_suffix(object)?);
             object.store_previous_id()?;
             object.set_name(&name)?;
         }
@@ -30,38 +29,38 @@ pub(super) fn add_suffixes(collection: &mut Collection) -> Result<()> {
     Ok(())
 }
 
-fn suffix(object: &Object) -> Result<String> {
+fn compute_suffix(object: &Object) -> Result<String> {
     let (fields, optional): (&[&str], _) = match object.kind() {
         "ConfigMap" => (&["data"], "binaryData"),
         "Secret" => (&["data", "type"], "stringData"),
         other => return Err(unsupported(format!("a hash suffix for kind `{other}`"))),
     };
     // kustomize means to hash the name as well, but looks for it in a field called `metadata/name`.
-    let mut content = json!({"kind": object.kind(), "name": field(object.node.get("metadata/name"))?});
+    let mut content = json!({"kind": object.kind(), "name": hashed_value(object.node.get("metadata/name"))?});
     for name in fields {
-        content[name] = field(object.node.get(name))?;
+        content[name] = hashed_value(object.node.get(name))?;
     }
-    if let extra @ Value::Object(_) = field(object.node.get(optional))? {
+    if let extra @ Value::Object(_) = hashed_value(object.node.get(optional))? {
         content[optional] = extra;
     }
-    let digest = Sha256::digest(json::escaped(&content.to_string()));
-    let halves = digest.iter().flat_map(|byte| [byte >> 4, byte & 15]);
-    Ok(halves.take(LENGTH).map(|half| char::from(LETTERS[usize::from(half)])).collect())
+    let digest = Sha256::digest(json::escape_like_go(&content.to_string()));
+    let nibbles = digest.iter().flat_map(|byte| [byte >> 4, byte & 15]);
+    Ok(nibbles.take(SUFFIX_LENGTH).map(|nibble| char::from(ALPHABET[usize::from(nibble)])).collect())
 }
 
-/// What is hashed of a field: the text of a scalar, the data of a map, "" for nothing.
-fn field(node: Option<&Node>) -> Result<Value> {
+/// Returns the value that is hashed for a field. A missing or null field counts as an empty string.
+fn hashed_value(node: Option<&Node>) -> Result<Value> {
     match node {
         None => Ok("".into()),
         Some(Node::Scalar(scalar)) if scalar.tag == Tag::Null => Ok("".into()),
         Some(Node::Scalar(scalar)) => Ok((*scalar.value).into()),
         Some(Node::List(_)) => Err(unsupported("a hash suffix for an object whose data is a list")),
         Some(node) => {
-            let mut data = json::of_node(node, Writing::Block)?;
+            let mut data = json::from_node(node, RoundTrip::Block)?;
             for value in data.as_object_mut().into_iter().flat_map(serde_json::Map::values_mut) {
-                // Every number has been a float.
+                // Go decodes every JSON number as a float.
                 if let Some(number) = value.as_f64() {
-                    *value = number::of_float(number).into();
+                    *value = number::from_float(number).into();
                 }
                 if value.is_f64() {
                     return Err(unsupported("a hash suffix for data with a number that is not whole"));

@@ -1,16 +1,14 @@
-//! Who an object is: group, version, kind, name and namespace, and whether its kind lives in a namespace.
-//!
-//! Used by everything that selects objects. Pure; the table of kinds is generated (see `tables/SOURCE.md`).
+//! The identity of an object: group, version, kind, name and namespace.
 
 use std::collections::HashSet;
 use std::sync::{Arc, LazyLock};
 
-/// The kinds kustomize is certain are cluster-scoped: `apiVersion kind` a line.
+/// The `apiVersion` and kind of each type that kustomize knows to be cluster-scoped. See `tables/SOURCE.md`.
 static CLUSTER_SCOPED: LazyLock<HashSet<(&str, &str)>> = LazyLock::new(|| {
     include_str!("tables/cluster_scoped.txt").lines().filter_map(|line| line.split_once(' ')).collect()
 });
 
-/// What stands for the namespace of a cluster-scoped object.
+/// kustomize's placeholder for the namespace of a cluster-scoped object.
 pub(super) const NO_NAMESPACE: &str = "_non_namespaceable_";
 
 /// Group, version and kind.
@@ -81,7 +79,7 @@ impl Id {
         self.name == other.name && self.gvk == other.gvk && self.effective_namespace() == other.effective_namespace()
     }
 
-    /// Returns what `equals` compares, for sets.
+    /// Returns the parts that `equals` compares, for use as a hash key.
     pub(super) fn key(&self) -> (Gvk, Arc<str>, Arc<str>) {
         (self.gvk.clone(), Arc::clone(&self.name), Arc::from(self.effective_namespace()))
     }

@@ -1,32 +1,31 @@
 //! Sets image names, tags and digests.
 //!
-//! Two passes, as in kustomize: every `containers` and `initContainers` list anywhere, then the fields of the table.
+//! Like kustomize, it makes two passes: over every `containers` and `initContainers` list, then over the field specs.
 
 use serde::Deserialize;
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::Result;
-use super::field_spec::{Create, FieldSpec, Set, descend};
+use super::field_spec::{CreateMode, FieldSetter, FieldSpec, descend};
 use super::field_write::{set_scalar, wrong_kind};
 use super::node::{Node, Tag};
 use super::pattern;
-use super::version::{Version, Versions};
+use super::version::{Version, VersionTracker};
 
 /// An entry of `images`.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Image {
-    /// The name to look for, a pattern in fact.
+pub(super) struct ImageEntry {
+    /// The image to change. kustomize reads it as a regular expression.
     name: String,
     new_name: String,
-    /// What is added to the tag.
     tag_suffix: String,
     new_tag: String,
     digest: String,
 }
 
-/// Images that are volumes, and since when they are set.
-const VOLUMES: [(&str, Version); 3] = [
+/// The paths of image volumes, each with the first version of kustomize that updates it.
+const IMAGE_VOLUMES: [(&str, Version); 3] = [
     ("spec/volumes[]/image/reference", Version::V5_7),
     ("spec/template/spec/volumes[]/image/reference", Version::V5_7),
     ("spec/jobTemplate/spec/template/spec/volumes[]/image/reference", Version::V5_8_3),
@@ -34,51 +33,54 @@ const VOLUMES: [(&str, Version); 3] = [
 
 /// Applies an entry of `images`.
 pub(super) fn set_images(
-    collection: &mut Collection,
-    image: &Image,
+    collection: &mut ObjectCollection,
+    image: &ImageEntry,
     specs: &[FieldSpec],
-    versions: &Versions,
+    versions: &VersionTracker,
 ) -> Result<()> {
     let digest = r"(@[a-zA-Z0-9]+([.+_-][a-zA-Z0-9]+)*:[a-zA-Z0-9_.{}-]*)?$";
     let pattern = pattern::compile("^", &image.name, &format!(r"(:[a-zA-Z0-9_.{{}}-]*)?{digest}"))?;
-    let is_meant = |text: &str| {
-        let is_known = text.split_once('@').is_none_or(|(_, digest)| digest.starts_with("sha256:"));
-        pattern.is_match(text) && (is_known || versions.has(Version::V5_8_3, "an image digest other than `sha256`"))
+    let is_match = |text: &str| {
+        let has_supported_digest = text.split_once('@').is_none_or(|(_, digest)| digest.starts_with("sha256:"));
+        pattern.is_match(text)
+            && (has_supported_digest || versions.supports(Version::V5_8_3, "an image digest other than `sha256`"))
     };
-    let mut set = |node: &mut Node| set_image(node, image, &is_meant);
+    let mut set = |node: &mut Node| set_image(node, image, &is_match);
     let mut targets: Vec<_> =
         collection.objects.iter_mut().filter(|object| object.kind() != "CustomResourceDefinition").collect();
     for object in &mut targets {
-        walk(&mut object.node, &mut set)?;
+        visit_container_lists(&mut object.node, &mut set)?;
     }
     for object in targets {
         let gvk = object.gvk();
         for spec in specs {
-            spec.apply(&gvk, &mut object.node, Create::Nothing, &mut set)?;
+            spec.apply(&gvk, &mut object.node, CreateMode::Nothing, &mut set)?;
         }
-        for (path, since) in VOLUMES {
+        for (path, since) in IMAGE_VOLUMES {
             let path: Vec<String> = path.split('/').map(str::to_owned).collect();
             if specs.iter().all(|spec| *spec.path != *path) {
-                let is_set = |text: &str| is_meant(text) && versions.has(since, "an image that is a volume");
-                descend(&mut object.node, &path, Create::Nothing, &mut |node| set_image(node, image, &is_set))?;
+                let is_volume_match =
+                    |text: &str| is_match(text) && versions.supports(since, "an image that is a volume");
+                descend(&mut object.node, &path, CreateMode::Nothing, &mut |node| {
+                    set_image(node, image, &is_volume_match)
+                })?;
             }
         }
     }
     Ok(())
 }
 
-/// Visits the images of all container lists.
-fn walk(node: &mut Node, set: Set<'_>) -> Result<()> {
+fn visit_container_lists(node: &mut Node, set: FieldSetter<'_>) -> Result<()> {
     match node {
         Node::Scalar(_) => Ok(()),
-        Node::List(list) => list.items.iter_mut().try_for_each(|item| walk(item, set)),
+        Node::List(list) => list.items.iter_mut().try_for_each(|item| visit_container_lists(item, set)),
         Node::Map(map) => {
             for (key, value) in &mut map.entries {
-                walk(value, set)?;
+                visit_container_lists(value, set)?;
                 if matches!(&*key.value, "containers" | "initContainers")
                     && let Node::List(list) = value
                 {
-                    list.items.iter_mut().try_for_each(|item| container(item, set))?;
+                    list.items.iter_mut().try_for_each(|item| visit_container(item, set))?;
                 }
             }
             Ok(())
@@ -86,8 +88,7 @@ fn walk(node: &mut Node, set: Set<'_>) -> Result<()> {
     }
 }
 
-/// Visits the image of a container.
-fn container(node: &mut Node, set: Set<'_>) -> Result<()> {
+fn visit_container(node: &mut Node, set: FieldSetter<'_>) -> Result<()> {
     match node {
         _ if node.is_null() => Ok(()),
         Node::Map(map) => map.get_mut("image").map_or(Ok(()), set),
@@ -95,13 +96,13 @@ fn container(node: &mut Node, set: Set<'_>) -> Result<()> {
     }
 }
 
-/// Sets an image that matches.
-fn set_image(node: &mut Node, image: &Image, is_meant: &dyn Fn(&str) -> bool) -> Result<()> {
+/// Updates an image reference if `is_match` accepts it.
+fn set_image(node: &mut Node, image: &ImageEntry, is_match: &dyn Fn(&str) -> bool) -> Result<()> {
     let Node::Scalar(scalar) = node else { return Err(wrong_kind("a scalar", node)) };
-    if !is_meant(&scalar.value) {
+    if !is_match(&scalar.value) {
         return Ok(());
     }
-    let (name, mut tag, mut digest) = split(&scalar.value);
+    let (name, mut tag, mut digest) = split_image(&scalar.value);
     if !image.new_tag.is_empty() || !image.digest.is_empty() {
         tag.clone_from(&image.new_tag);
         digest.clone_from(&image.digest);
@@ -110,9 +111,9 @@ fn set_image(node: &mut Node, image: &Image, is_meant: &dyn Fn(&str) -> bool) ->
         digest.clear();
     }
     let mut out = if image.new_name.is_empty() { name } else { image.new_name.clone() };
-    for (mark, part) in [(':', tag), ('@', digest)] {
+    for (separator, part) in [(':', tag), ('@', digest)] {
         if !part.is_empty() {
-            out.push(mark);
+            out.push(separator);
             out.push_str(&part);
         }
     }
@@ -120,7 +121,7 @@ fn set_image(node: &mut Node, image: &Image, is_meant: &dyn Fn(&str) -> bool) ->
 }
 
 /// Splits an image into name, tag and digest; a colon before the first slash is a port.
-fn split(image: &str) -> (String, String, String) {
+fn split_image(image: &str) -> (String, String, String) {
     let (start, rest) = image.split_at(image.find('/').unwrap_or(0));
     let (rest, digest) = rest.split_once('@').unwrap_or((rest, ""));
     let (name, tag) = rest.split_once(':').unwrap_or((rest, ""));

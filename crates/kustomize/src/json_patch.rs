@@ -5,9 +5,9 @@
 
 use serde_json::Value;
 
-use super::budget::Budget;
+use super::budget::NodeBudget;
 use super::error::{BuildError, Result, invalid, over_limit, unsupported};
-use super::json::{self, Writing, kind_word};
+use super::json::{self, RoundTrip, type_name};
 use super::node::Node;
 
 /// A decoded patch.
@@ -15,22 +15,22 @@ use super::node::Node;
 pub(super) struct JsonPatch {
     /// The operations: maps, or null.
     operations: Vec<Value>,
-    /// Whether the patch was written as JSON, so that its values may be written otherwise than Go would.
-    is_raw: bool,
+    /// Whether the patch was written as JSON. `test` then compares its raw text with the text that Go writes.
+    is_raw_json: bool,
 }
 
 impl JsonPatch {
     /// Reads a patch from JSON or YAML text.
-    pub(super) fn read(text: &str, budget: &Budget<'_>) -> Result<Self> {
-        let is_raw = text.starts_with('[');
+    pub(super) fn read(text: &str, budget: &NodeBudget<'_>) -> Result<Self> {
+        let is_raw_json = text.starts_with('[');
         let value = match text {
             "" => return Err(invalid("empty JSON patch operations")),
-            text if is_raw => {
-                // Each value but the first follows one of these letters: an upper bound, known before memory is taken.
+            text if is_raw_json => {
+                // Every value but the first follows one of these characters, so this bounds the nodes before parsing.
                 budget.take(text.bytes().filter(|byte| b"[{,:".contains(byte)).count())?;
                 check_depth(text, budget.limits.depth)?;
                 serde_json::from_str(text).map_err(|error| {
-                    // The message may hold a part of the text.
+                    // serde's own message could quote a secret from the patch.
                     invalid(format!("not JSON at line {} column {}", error.line(), error.column()))
                 })?
             }
@@ -40,13 +40,13 @@ impl JsonPatch {
             Value::Null => Vec::new(),
             Value::Array(items) => items,
             other => {
-                return Err(invalid(format!("a JSON patch must be a list, not {}", kind_word(&other))));
+                return Err(invalid(format!("a JSON patch must be a list, not {}", type_name(&other))));
             }
         };
         if operations.iter().any(|operation| !operation.is_object() && !operation.is_null()) {
             return Err(invalid("an operation of a JSON patch must be a map"));
         }
-        Ok(Self { operations, is_raw })
+        Ok(Self { operations, is_raw_json })
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -54,62 +54,61 @@ impl JsonPatch {
     }
 
     /// Applies the operations in order.
-    pub(super) fn apply(&self, node: &Node, budget: &Budget<'_>) -> Result<Node> {
+    pub(super) fn apply(&self, node: &Node, budget: &NodeBudget<'_>) -> Result<Node> {
         let limits = budget.limits;
-        let measured = |document: &Value| {
+        let to_bounded_node = |document: &Value| {
             let node = json::to_patched_node(document);
             let is_small = node.size() <= limits.alias_nodes && node.depth() <= limits.depth;
             if is_small { Ok(node) } else { Err(over_limit("the size of a patched object")) }
         };
-        let mut document = json::of_node(node, Writing::Block)?;
+        let mut document = json::from_node(node, RoundTrip::Block)?;
         for operation in &self.operations {
-            self.step(&mut document, operation)?;
-            // Copies of copies grow without bound; any other operation adds what it says at most.
+            self.apply_operation(&mut document, operation)?;
+            // Repeated copies can grow exponentially. Other operations add no more than their own size.
             if operation["op"] == "copy" {
-                measured(&document)?;
+                to_bounded_node(&document)?;
             }
         }
-        let patched = measured(&document)?;
+        let patched = to_bounded_node(&document)?;
         budget.take_growth(node.size(), patched.size())?;
         Ok(patched)
     }
 
-    /// Applies one operation.
-    fn step(&self, document: &mut Value, operation: &Value) -> Result<()> {
-        let text = |field: &str| {
+    fn apply_operation(&self, document: &mut Value, operation: &Value) -> Result<()> {
+        let string_field = |field: &str| {
             let missing = || invalid(format!("an operation of a JSON patch has no `{field}`"));
             operation.get(field).and_then(Value::as_str).ok_or_else(missing)
         };
         let value = || operation.get("value").cloned().unwrap_or_default();
         match operation.get("op").and_then(Value::as_str).unwrap_or_default() {
-            "add" => Spot::find(document, text("path")?)?.add(value()),
-            "remove" => Spot::find(document, text("path")?)?.remove().map(drop),
+            "add" => PointerTarget::find(document, string_field("path")?)?.add(value()),
+            "remove" => PointerTarget::find(document, string_field("path")?)?.remove().map(drop),
             "replace" => {
-                let mut spot = Spot::find(document, text("path")?)?;
-                if spot.get()?.is_some() {
-                    spot.remove()?;
+                let mut target = PointerTarget::find(document, string_field("path")?)?;
+                if target.get()?.is_some() {
+                    target.remove()?;
                 }
-                spot.add(value())
+                target.add(value())
             }
             "move" => {
-                let moved = Spot::find(document, text("from")?)?.remove()?;
-                Spot::find(document, text("path")?)?.add(moved)
+                let moved = PointerTarget::find(document, string_field("from")?)?.remove()?;
+                PointerTarget::find(document, string_field("path")?)?.add(moved)
             }
             "copy" => {
-                let copied = Spot::find(document, text("from")?)?.get()?.cloned().unwrap_or_default();
-                Spot::find(document, text("path")?)?.add(copied)
+                let copied = PointerTarget::find(document, string_field("from")?)?.get()?.cloned().unwrap_or_default();
+                PointerTarget::find(document, string_field("path")?)?.add(copied)
             }
-            "test" => self.test(document, text("path")?, operation.get("value")),
+            "test" => self.test(document, string_field("path")?, operation.get("value")),
             other => Err(invalid(format!("unexpected operation `{other}` in a JSON patch"))),
         }
     }
 
     fn test(&self, document: &mut Value, path: &str, wanted: Option<&Value>) -> Result<()> {
-        if self.is_raw && wanted.is_some_and(has_other_forms) {
+        if self.is_raw_json && wanted.is_some_and(has_several_json_spellings) {
             return Err(unsupported("a JSON patch `test` on a value that JSON may write in several ways"));
         }
-        let is = Spot::find(document, path)?.get()?.cloned().unwrap_or_default();
-        if wanted == Some(&is) {
+        let actual = PointerTarget::find(document, path)?.get()?.cloned().unwrap_or_default();
+        if wanted == Some(&actual) {
             return Ok(());
         }
         Err(invalid(format!("the JSON patch test of `{path}` failed")))
@@ -130,38 +129,39 @@ fn check_depth(text: &str, limit: usize) -> Result<()> {
 }
 
 /// Whether a value could be written in JSON in more than one way.
-fn has_other_forms(value: &Value) -> bool {
+fn has_several_json_spellings(value: &Value) -> bool {
     match value {
-        Value::String(text) => text.chars().any(|letter| !matches!(letter, ' '..='~') || "<>&\"\\".contains(letter)),
+        Value::String(text) => {
+            text.chars().any(|character| !matches!(character, ' '..='~') || "<>&\"\\".contains(character))
+        }
         Value::Null | Value::Bool(_) => false,
         other => !other.is_i64(),
     }
 }
 
-/// A place in the document: a map or list, and the last part of a path.
-struct Spot<'a> {
+/// The target of a JSON pointer: the parent map or list, and the key or index in it.
+struct PointerTarget<'a> {
     container: &'a mut Value,
     key: String,
 }
 
-impl<'a> Spot<'a> {
+impl<'a> PointerTarget<'a> {
     /// Follows a path to its container.
     fn find(document: &'a mut Value, path: &str) -> Result<Self> {
-        let Some((above, key)) = path.rsplit_once('/') else {
+        let Some((parent, key)) = path.rsplit_once('/') else {
             return Err(unsupported("a JSON patch of a whole object"));
         };
-        let container = document.pointer_mut(&above[above.find('/').unwrap_or(above.len())..]);
+        let container = document.pointer_mut(&parent[parent.find('/').unwrap_or(parent.len())..]);
         let missing = format!("a JSON patch names the missing path `{path}`");
         match container.filter(|container| container.is_object() || container.is_array()) {
             Some(container) => Ok(Self { container, key: key.replace("~1", "/").replace("~0", "~") }),
-            // An index on the way may count from the end.
-            None if above.contains("/-") => Err(unsupported(missing)),
+            // kustomize may accept this path, because it allows a negative index in any part.
+            None if parent.contains("/-") => Err(unsupported(missing)),
             None => Err(invalid(missing)),
         }
     }
 
-    /// The error for an index that is none.
-    fn bad_index(&self) -> BuildError {
+    fn index_error(&self) -> BuildError {
         invalid(format!("a JSON patch names the invalid index `{}`", self.key))
     }
 
@@ -169,21 +169,23 @@ impl<'a> Spot<'a> {
     fn get(&self) -> Result<Option<&Value>> {
         match &*self.container {
             Value::Array(items) => {
-                let item = index(&self.key, items.len()).and_then(|at| items.get(at));
-                item.map(Some).ok_or_else(|| self.bad_index())
+                let item = parse_index(&self.key, items.len()).and_then(|index| items.get(index));
+                item.map(Some).ok_or_else(|| self.index_error())
             }
             container => Ok(container.get(&self.key)),
         }
     }
 
-    /// Adds the value: into a list before the index, into a map in place of what is there.
+    /// Inserts the value into a list, or sets it in a map.
     fn add(&mut self, value: Value) -> Result<()> {
         match &mut *self.container {
             Value::Array(items) if self.key == "-" => items.push(value),
-            Value::Array(items) => match index(&self.key, items.len() + 1).filter(|&at| at <= items.len()) {
-                Some(at) => items.insert(at, value),
-                None => return Err(self.bad_index()),
-            },
+            Value::Array(items) => {
+                match parse_index(&self.key, items.len() + 1).filter(|&index| index <= items.len()) {
+                    Some(index) => items.insert(index, value),
+                    None => return Err(self.index_error()),
+                }
+            }
             container => container[self.key.as_str()] = value,
         }
         Ok(())
@@ -194,14 +196,14 @@ impl<'a> Spot<'a> {
         self.get()?;
         let missing = || invalid(format!("a JSON patch removes the missing key `{}`", self.key));
         match &mut *self.container {
-            Value::Array(items) => Ok(items.remove(index(&self.key, items.len()).ok_or_else(missing)?)),
+            Value::Array(items) => Ok(items.remove(parse_index(&self.key, items.len()).ok_or_else(missing)?)),
             container => container.as_object_mut().and_then(|map| map.remove(&self.key)).ok_or_else(missing),
         }
     }
 }
 
 /// Reads an index; a negative one counts from `length`.
-fn index(text: &str, length: usize) -> Option<usize> {
+fn parse_index(text: &str, length: usize) -> Option<usize> {
     let number: isize = text.parse().ok()?;
     if number < 0 { length.checked_sub(number.unsigned_abs()) } else { usize::try_from(number).ok() }
 }

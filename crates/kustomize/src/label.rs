@@ -1,17 +1,17 @@
-//! Labels and annotations: `labels`, `commonLabels`, `commonAnnotations`.
+//! The transformer for `labels`, `commonLabels` and `commonAnnotations`.
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::collection::Collection;
-use super::configuration::Configuration;
+use super::collection::ObjectCollection;
+use super::configuration::TransformerConfig;
 use super::error::{Result, invalid, unsupported};
-use super::field_spec::{Create, FieldSpec, merge};
-use super::field_write::{Touched, quote_if_odd, wrong_kind};
+use super::field_spec::{CreateMode, FieldSpec, merge};
+use super::field_write::{SharedWrites, quote_if_ambiguous, wrong_kind};
 use super::node::{Node, Scalar};
-use super::version::{Version, Versions};
+use super::version::{Version, VersionTracker};
 
 /// The labels of the claims that a `StatefulSet` creates.
 const CLAIM_LABELS: &str = "spec/volumeClaimTemplates[]/metadata/labels";
@@ -19,41 +19,44 @@ const CLAIM_LABELS: &str = "spec/volumeClaimTemplates[]/metadata/labels";
 /// An entry of `labels`.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Label {
+pub(super) struct LabelEntry {
     pub(super) pairs: BTreeMap<String, String>,
     include_selectors: bool,
     include_templates: bool,
     include_volume_claim_templates: bool,
-    /// Fields of its own.
+    /// Additional fields that get the labels.
     pub(super) fields: Vec<FieldSpec>,
 }
 
-impl Label {
-    /// Returns the fields that get the labels; `has_claims` says whether there is a claim template.
+impl LabelEntry {
+    /// Returns the fields that get the labels. `has_claims` is whether any `StatefulSet` has volume claim templates.
     pub(super) fn specs(
         &self,
-        configuration: &Configuration,
+        configuration: &TransformerConfig,
         has_claims: bool,
-        versions: &Versions,
+        versions: &VersionTracker,
     ) -> Result<Vec<FieldSpec>> {
         let mut specs = self.fields.clone();
         merge(&mut specs, &configuration.labels)?;
         if self.include_selectors {
             merge(&mut specs, &configuration.common_labels)?;
         } else {
-            if self.include_volume_claim_templates && !versions.has(Version::V5_8_3, "`includeVolumeClaimTemplates`") {
+            if self.include_volume_claim_templates
+                && !versions.supports(Version::V5_8_3, "`includeVolumeClaimTemplates`")
+            {
                 return Err(invalid("unknown field `includeVolumeClaimTemplates` in `labels`"));
             }
             let templates = &configuration.template_labels;
-            let (of_claims, of_pods): (Vec<_>, Vec<_>) =
+            let (claim_specs, pod_specs): (Vec<_>, Vec<_>) =
                 templates.iter().cloned().partition(|spec| spec.path.join("/") == CLAIM_LABELS);
             if self.include_templates {
-                merge(&mut specs, &of_pods)?;
+                merge(&mut specs, &pod_specs)?;
             }
             // The claims of a StatefulSet cannot change, so newer versions leave them alone.
-            let is_left = has_claims && versions.has(Version::V5_8_3, "`includeTemplates` for claim templates");
-            if self.include_volume_claim_templates || self.include_templates && !is_left {
-                merge(&mut specs, &of_claims)?;
+            let skips_claims =
+                has_claims && versions.supports(Version::V5_8_3, "`includeTemplates` for claim templates");
+            if self.include_volume_claim_templates || self.include_templates && !skips_claims {
+                merge(&mut specs, &claim_specs)?;
             }
             let path = ["metadata".to_owned(), "labels".to_owned()].into();
             merge(&mut specs, &[FieldSpec { path, create: true, ..FieldSpec::default() }])?;
@@ -62,48 +65,47 @@ impl Label {
     }
 }
 
-/// Adds entries to the maps at the given fields; `shares` counts the scalars that are shared.
+/// Adds labels or annotations to the maps that `specs` select.
 pub(super) fn add_entries(
-    collection: &mut Collection,
+    collection: &mut ObjectCollection,
     pairs: &BTreeMap<String, String>,
     specs: &[FieldSpec],
-    shares: &Cell<u32>,
+    last_shared_id: &Cell<u32>,
 ) -> Result<()> {
     for object in &mut collection.objects {
         for (key, value) in pairs {
             let gvk = object.gvk();
-            // One node serves all fields of an object: a later write to one of them is a write to all.
-            shares.set(shares.get().wrapping_add(1));
-            let entry = Scalar { share: shares.get(), ..Scalar::string(value) };
-            let mut touched = Touched::default();
+            // kustomize puts the same node into all these maps, so a later write to one of them changes all.
+            last_shared_id.set(last_shared_id.get().wrapping_add(1));
+            let entry = Scalar { shared_id: last_shared_id.get(), ..Scalar::string(value) };
+            let mut shared_writes = SharedWrites::default();
             for spec in specs {
                 let is_metadata = spec.path.first().is_some_and(|part| part == "metadata");
                 let mut set = |node: &mut Node| {
                     if node.is_null() && is_metadata {
-                        // kustomize hides the entry in the null, where later writes to metadata find it.
+                        // kustomize attaches the entry to the null node, and it reappears after a later write to the metadata.
                         return Err(unsupported("an entry added to a field of `metadata` that is null"));
                     }
-                    set_entry(node, key, &entry, &mut touched)
+                    set_entry(node, key, &entry, &mut shared_writes)
                 };
-                spec.apply(&gvk, &mut object.node, Create::Map, &mut set)?;
+                spec.apply(&gvk, &mut object.node, CreateMode::Map, &mut set)?;
             }
-            touched.settle(&mut object.node);
+            shared_writes.propagate(&mut object.node);
         }
     }
     Ok(())
 }
 
-/// Sets one entry of a map.
-fn set_entry(node: &mut Node, key: &str, entry: &Scalar, touched: &mut Touched) -> Result<()> {
+fn set_entry(node: &mut Node, key: &str, entry: &Scalar, shared_writes: &mut SharedWrites) -> Result<()> {
     if node.is_null() {
         return Ok(());
     }
     let Node::Map(map) = node else { return Err(wrong_kind("a mapping", node)) };
     if let Some(field) = map.get_mut(key) {
-        touched.overwrite(field, Node::Scalar(entry.clone()));
+        shared_writes.overwrite(field, Node::Scalar(entry.clone()));
     } else {
         let mut node = Node::Scalar(entry.clone());
-        quote_if_odd(&mut node);
+        quote_if_ambiguous(&mut node);
         map.push(key, node);
     }
     Ok(())

@@ -7,63 +7,69 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::error::{Result, invalid};
-use super::object::Texts;
+use super::object::StringMap;
 
-/// One condition with the comma behind it.
+/// Matches one requirement and the comma after it: `!key`, `key`, `key in (a,b)` or `key=value`.
 static REQUIREMENT: LazyLock<Regex> = LazyLock::new(|| {
     let label = "[a-z0-9](?:[-a-z0-9]*[a-z0-9])?";
     let name = "(?:[A-Za-z0-9][-A-Za-z0-9_.]{0,61})?[A-Za-z0-9]";
     let key = format!(r"(?:{label}(?:\.{label})*/)?{name}");
-    let set = format!(r"\s+(in|notin)\s*\(((?:\s*(?:{name})?\s*,)*\s*(?:{name})?\s*)\)");
-    let value = format!(r"\s*(==|=|!=|>|<)\s*({name})?");
-    let pattern = format!(r"^\s*(?:(!)\s*({key})|({key})(?:{set}|{value})?)\s*(?:,|$)");
+    let set = format!(r"\s+(?<set_operator>in|notin)\s*\((?<set>(?:\s*(?:{name})?\s*,)*\s*(?:{name})?\s*)\)");
+    let value = format!(r"\s*(?<operator>==|=|!=|>|<)\s*(?<value>{name})?");
+    let pattern = format!(r"^\s*(?:(?<not>!)\s*(?<absent_key>{key})|(?<key>{key})(?:{set}|{value})?)\s*(?:,|$)");
     Regex::new(&pattern).expect("the pattern is constant")
 });
 
-/// A condition: the label, the operator (`!` if it must be missing, "" if it must be there) and the values.
-type Requirement = (String, String, Vec<String>);
+#[derive(Debug)]
+struct LabelRequirement {
+    key: String,
+    /// A comparison, `!` if the label must be absent, or empty if it must exist.
+    operator: String,
+    values: Vec<String>,
+}
 
 #[derive(Debug, Default)]
-pub(super) struct LabelSelector(Vec<Requirement>);
+pub(super) struct LabelSelector(Vec<LabelRequirement>);
 
 impl LabelSelector {
     /// Reads a selector; "" selects everything.
     pub(super) fn read(text: &str) -> Result<Self> {
-        let wrong = || invalid(format!("`{text}` is not a label selector"));
+        let syntax_error = || invalid(format!("`{text}` is not a label selector"));
         let mut rest = text.trim();
         if rest.ends_with(',') {
-            return Err(wrong());
+            return Err(syntax_error());
         }
         let mut requirements = Vec::new();
         while !rest.is_empty() {
-            let found = REQUIREMENT.captures(rest).ok_or_else(wrong)?;
-            let first = |groups: &[usize]| {
-                groups.iter().find_map(|at| found.get(*at)).map_or("", |part| part.as_str()).to_owned()
+            let found = REQUIREMENT.captures(rest).ok_or_else(syntax_error)?;
+            let capture = |groups: &[&str]| {
+                groups.iter().find_map(|group| found.name(group)).map_or("", |part| part.as_str()).to_owned()
             };
-            let operator = first(&[1, 4, 6]);
-            let values: Vec<String> = first(&[5, 7]).split(',').map(|value| value.trim().to_owned()).collect();
+            let operator = capture(&["not", "set_operator", "operator"]);
+            let values: Vec<String> =
+                capture(&["set", "value"]).split(',').map(|value| value.trim().to_owned()).collect();
             if matches!(operator.as_str(), ">" | "<") && values[0].parse::<i64>().is_err() {
-                return Err(wrong());
+                return Err(syntax_error());
             }
-            requirements.push((first(&[2, 3]), operator, values));
+            requirements.push(LabelRequirement { key: capture(&["absent_key", "key"]), operator, values });
             rest = &rest[found[0].len()..];
         }
         Ok(Self(requirements))
     }
 
     /// Whether a set of labels is selected.
-    pub(super) fn matches(&self, labels: &Texts) -> bool {
-        self.0.iter().all(|(key, operator, values)| {
+    pub(super) fn matches(&self, labels: &StringMap) -> bool {
+        self.0.iter().all(|LabelRequirement { key, operator, values }| {
             let value = labels.get(key.as_str()).map(|value| &**value);
-            let is_one = value.is_some_and(|value| values.iter().any(|wanted| wanted == value));
+            let is_listed = value.is_some_and(|value| values.iter().any(|wanted| wanted == value));
             let number = value.and_then(|value| value.parse::<i64>().ok()).zip(values[0].parse().ok());
             match operator.as_str() {
                 "" => value.is_some(),
                 "!" => value.is_none(),
-                "!=" | "notin" => !is_one,
+                "!=" | "notin" => !is_listed,
                 ">" => number.is_some_and(|(number, limit)| number > limit),
                 "<" => number.is_some_and(|(number, limit)| number < limit),
-                _ => is_one,
+                _ => is_listed,
             }
         })
     }
@@ -75,8 +81,8 @@ mod tests {
 
     #[test]
     fn selects_as_kubernetes_does() {
-        let labels: Texts = [("a/b", "1"), ("c", "")].map(|(key, value)| (key.into(), value.into())).into();
-        for (selector, want) in [
+        let labels: StringMap = [("a/b", "1"), ("c", "")].map(|(key, value)| (key.into(), value.into())).into();
+        for (selector, expected) in [
             ("", true),
             ("a/b", true),
             ("!a/b", false),
@@ -92,12 +98,12 @@ mod tests {
             ("a/b>0,a/b<2", true),
             ("c<1", false),
         ] {
-            assert_eq!(LabelSelector::read(selector).unwrap().matches(&labels), want, "{selector}");
+            assert_eq!(LabelSelector::read(selector).unwrap().matches(&labels), expected, "{selector}");
         }
-        for wrong in
+        for malformed in
             ["a,", ",a", "a b", "a in b", "ain(b)", "a=b c", "a=-", "-a", "A/b", "a>b", "!a=b", "a in (b", "a in (b c)"]
         {
-            assert!(LabelSelector::read(wrong).is_err(), "{wrong}");
+            assert!(LabelSelector::read(malformed).is_err(), "{malformed}");
         }
     }
 }

@@ -1,11 +1,14 @@
-//! The built-in Kustomize builder: `kustomize build` (v5.5 to v5.8) for a declared subset, byte for byte, in memory.
+//! An in-memory implementation of a subset of `kustomize build` (v5.5 to v5.8) with byte-identical output.
 //!
-//! `build` reads a tree of files and returns objects and text. It prints nothing, writes nothing and knows nothing of the
-//! rest of the program. What is outside the subset is `BuildError::Unsupported`, naming file and field; a result that
-//! differs from kustomize's without saying so is a defect.
+//! [`build`] reads a tree of files and returns the objects and their YAML text. It prints and writes nothing.
+//! Input outside the subset fails with [`BuildError::Unsupported`], which names the file and the field. Any other
+//! difference from kustomize is a bug, so this crate reproduces kustomize's quirks on purpose.
 //!
-//! Flow: `files` → `load` → `read` (`documents`, `parse`) → `accumulate` (`generator`, then `transform`: `patch`, `namespace`,
-//! `label`, `image`, …) → `hash` → `name_reference` → `variable` → `order` → `emit`.
+//! A build has these steps:
+//! 1. `load` reads files, and `resource_file` parses them into objects.
+//! 2. `accumulate` runs each kustomization, including its generators and transformers.
+//! 3. `hash`, `name_reference` and `variable` finalise names and the references to them.
+//! 4. `order` sorts the objects, and `emit` writes them.
 //!
 //! ```
 //! use leeward_kustomize::{Cache, Memory, Options, build};
@@ -20,9 +23,8 @@
 //! # Ok::<(), leeward_kustomize::BuildError>(())
 //! ```
 //!
-//! [`Files`] reads from anywhere else, such as a folder or a Git tree. One [`Cache`] for many builds parses each file once.
+//! Implement [`Files`] to read from a folder or a Git tree. Share one [`Cache`] between builds to parse each file once.
 
-mod absorb;
 mod accumulate;
 mod affix;
 mod budget;
@@ -41,13 +43,14 @@ mod field_write;
 pub mod files;
 mod folded;
 mod generator;
+mod generator_behavior;
+mod generator_data;
 mod hash;
 mod id;
 mod image;
 mod json;
 mod json_patch;
 mod key_order;
-mod key_value;
 mod kustomization;
 mod label;
 mod label_selector;
@@ -67,11 +70,11 @@ mod parse;
 mod patch;
 mod pattern;
 mod plugin;
-mod read;
 mod remote;
 mod replacement;
 mod replica;
 mod resolve;
+mod resource_file;
 pub mod restrict;
 mod scalar_form;
 mod schema;
@@ -96,19 +99,19 @@ pub use remote::is_remote;
 pub use restrict::Restrictor;
 pub use version::Version;
 
-use accumulate::{Accumulated, Accumulator, Target};
+use accumulate::{Accumulated, Accumulator, BuildTarget};
 use error::{Result, invalid, over_limit};
 use load::Loader;
-use version::Versions;
+use version::VersionTracker;
 
-/// What a build gives.
+/// The result of a build.
 #[derive(Debug, Clone)]
 pub struct Built {
     /// The objects, in output order.
     pub objects: Vec<Object>,
     /// The text `kustomize build` prints.
     pub text: String,
-    /// Every path that was read: files, and links passed on the way.
+    /// The paths of all files that were read and all links that were followed.
     pub files_read: BTreeSet<String>,
 }
 
@@ -116,13 +119,13 @@ pub struct Built {
 ///
 /// # Errors
 ///
-/// Fails where kustomize fails, where the input leaves the subset, where a read fails and where a limit is passed.
+/// Fails if kustomize would fail, the input is unsupported, a read fails, or a limit is exceeded.
 pub fn build(files: &dyn Files, root: &str, options: &Options, cache: &Cache) -> Result<Built, BuildError> {
     build_as(Version::default(), files, root, options, cache).0
 }
 
-/// Builds the kustomization in folder `root`, as a version of kustomize does. Also returns what other versions do in another way
-/// with this input.
+/// Builds the kustomization in folder `root` as the given version of kustomize does.
+/// Also returns the features of the input that other versions handle differently.
 pub fn build_as(
     version: Version,
     files: &dyn Files,
@@ -130,50 +133,51 @@ pub fn build_as(
     options: &Options,
     cache: &Cache,
 ) -> (Result<Built, BuildError>, BTreeSet<&'static str>) {
-    let versions = Versions::new(version);
-    let built = run(&versions, files, root, options, cache);
+    let versions = VersionTracker::new(version);
+    let built = run_build(&versions, files, root, options, cache);
     (built, versions.into_differences())
 }
 
-fn run(
-    versions: &Versions,
+fn run_build(
+    versions: &VersionTracker,
     files: &dyn Files,
     root: &str,
     options: &Options,
     cache: &Cache,
 ) -> Result<Built, BuildError> {
     let loader = Loader::new(files, options);
-    let place = loader.find("", root)?.filter(|place| place.entry == Entry::Folder);
-    let root = place.ok_or_else(|| invalid("there is no such folder").at(root))?.path;
+    let resolved = loader.find("", root)?.filter(|resolved| resolved.entry == Entry::Folder);
+    let root = resolved.ok_or_else(|| invalid("there is no such folder").in_file(root))?.path;
     let accumulator = Accumulator {
         loader: &loader,
         options,
         cache,
-        budget: budget::Budget::new(&options.limits),
+        budget: budget::NodeBudget::new(&options.limits),
         versions,
-        shares: Cell::new(0),
+        last_shared_id: Cell::new(0),
         folders: Cell::new(0),
     };
-    let target = Target { extent: options.extent, ..accumulator.target(&root, &[])? };
-    let mut so_far = Accumulated::default();
-    let built = accumulator.run(&target, &mut so_far).and_then(|()| finish(&accumulator, &target, &mut so_far));
-    built.map_err(|error| error.at(&target.file))?;
-    let mut objects = so_far.collection.objects;
-    let text = write(&mut objects, options.limits.total_bytes)?;
-    Ok(Built { objects, text, files_read: loader.into_read() })
+    let target = BuildTarget { extent: options.extent, ..accumulator.load_target(&root, &[])? };
+    let mut accumulated = Accumulated::default();
+    let built =
+        accumulator.run(&target, &mut accumulated).and_then(|()| finish(&accumulator, &target, &mut accumulated));
+    built.map_err(|error| error.in_file(&target.file))?;
+    let mut objects = accumulated.collection.objects;
+    let text = emit_objects(&mut objects, options.limits.total_bytes)?;
+    Ok(Built { objects, text, files_read: loader.into_paths_read() })
 }
 
-/// What happens once, at the root: hashes, references, variables, local objects, order.
-fn finish(accumulator: &Accumulator<'_>, target: &Target, so_far: &mut Accumulated) -> Result<()> {
+/// Runs the steps that apply only to the top-level kustomization.
+fn finish(accumulator: &Accumulator<'_>, target: &BuildTarget, accumulated: &mut Accumulated) -> Result<()> {
     if target.extent != Extent::Whole {
         return Ok(());
     }
-    let configuration = so_far.configuration();
-    let collection = &mut so_far.collection;
+    let configuration = accumulated.configuration();
+    let collection = &mut accumulated.collection;
     hash::add_suffixes(collection)?;
-    name_reference::fix(collection, &configuration.name_reference)?;
-    variable::resolve(collection, &so_far.variables, &configuration.var_reference, &accumulator.budget)?;
-    collection.objects.iter().try_for_each(|object| read::check_metadata(&object.node))?;
+    name_reference::update_references(collection, &configuration.name_reference)?;
+    variable::resolve(collection, &accumulated.variables, &configuration.var_reference, &accumulator.budget)?;
+    collection.objects.iter().try_for_each(|object| resource_file::check_metadata(&object.node))?;
     collection
         .objects
         .retain(|object| object.annotation("config.kubernetes.io/local-config").is_none_or(|value| value == "false"));
@@ -182,15 +186,15 @@ fn finish(accumulator: &Accumulator<'_>, target: &Target, so_far: &mut Accumulat
     Ok(())
 }
 
-/// Writes all objects, in `limit` bytes at most.
-fn write(objects: &mut [Object], limit: usize) -> Result<String> {
+/// Returns the YAML text of all objects. Fails if it exceeds `limit` bytes.
+fn emit_objects(objects: &mut [Object], limit: usize) -> Result<String> {
     let mut text = String::new();
     for object in objects {
-        let document = object.strip_notes().and_then(|()| emit::document(&object.node));
+        let document = object.strip_build_annotations().and_then(|()| emit::emit_document(&object.node));
         text.push_str(if text.is_empty() { "" } else { "---\n" });
-        text.push_str(&document.map_err(|error| error.at(&object.origin))?);
+        text.push_str(&document.map_err(|error| error.in_file(&object.origin))?);
         if text.len() > limit {
-            return Err(over_limit(format!("{limit} bytes of output")).at(&object.origin));
+            return Err(over_limit(format!("{limit} bytes of output")).in_file(&object.origin));
         }
     }
     Ok(text)

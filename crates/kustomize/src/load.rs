@@ -1,6 +1,6 @@
-//! Finds and reads files for a build: paths, links, the load restrictor, the byte budget and the list of what was read.
+//! Reads the files of a build and records their paths.
 //!
-//! The only user of `Files`. A link is followed inside the tree only; a failed read is never an absent file.
+//! All reads go through [`Loader`], which resolves links, applies the load restrictor and enforces the size limits.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use super::remote::is_url;
 use super::restrict::Restrictor;
 
 /// A file that was read.
-pub(super) struct Loaded {
+pub(super) struct LoadedFile {
     /// Its path, links resolved.
     pub(super) path: String,
     /// Its git blob id.
@@ -23,84 +23,79 @@ pub(super) struct Loaded {
 
 /// The reader of one build.
 pub(super) struct Loader<'a> {
-    /// The tree.
     files: &'a dyn Files,
-    /// Restrictor and limits.
     options: &'a Options,
-    /// Paths read, and links passed on the way.
-    read: RefCell<BTreeSet<String>>,
+    /// The paths of the files that were read and the links that were followed.
+    paths_read: RefCell<BTreeSet<String>>,
     /// Bytes read so far.
-    bytes: Cell<usize>,
+    bytes_read: Cell<usize>,
 }
 
 impl<'a> Loader<'a> {
-    /// Returns a loader over a tree.
     pub(super) fn new(files: &'a dyn Files, options: &'a Options) -> Self {
-        Self { files, options, read: RefCell::default(), bytes: Cell::new(0) }
+        Self { files, options, paths_read: RefCell::default(), bytes_read: Cell::new(0) }
     }
 
-    /// Returns every path read so far.
-    pub(super) fn into_read(self) -> BTreeSet<String> {
-        self.read.into_inner()
+    pub(super) fn into_paths_read(self) -> BTreeSet<String> {
+        self.paths_read.into_inner()
     }
 
-    /// Follows `path`, as written in a file of folder `root`.
+    /// Resolves `path` relative to the folder `root`. Returns `None` if it does not exist.
     pub(super) fn find(&self, root: &str, path: &str) -> Result<Option<Followed>> {
-        let wanted = join(root, path).ok_or_else(|| outside(root, path))?;
-        let found = follow(self.files, &wanted, self.options.limits.links).map_err(|error| error.at(&wanted))?;
-        self.read.borrow_mut().extend(found.iter().flat_map(|found| found.links.iter().cloned()));
+        let wanted = join(root, path).ok_or_else(|| outside_tree_error(root, path))?;
+        let found = follow(self.files, &wanted, self.options.limits.links).map_err(|error| error.in_file(&wanted))?;
+        self.paths_read.borrow_mut().extend(found.iter().flat_map(|found| found.links.iter().cloned()));
         Ok(found)
     }
 
-    /// Reads the file at a place for a kustomization in folder `root`.
-    pub(super) fn load_place(&self, root: &str, place: Followed) -> Result<Loaded> {
-        let Entry::File { id } = place.entry else {
-            return Err(invalid("it must resolve to a file").at(&place.path));
+    /// Reads an already resolved file for the kustomization in `root`.
+    pub(super) fn load_resolved(&self, root: &str, resolved: Followed) -> Result<LoadedFile> {
+        let Entry::File { id } = resolved.entry else {
+            return Err(invalid("it must resolve to a file").in_file(&resolved.path));
         };
-        let folder = parent(&place.path).unwrap_or("");
+        let folder = parent(&resolved.path).unwrap_or("");
         if self.options.restrictor == Restrictor::RootOnly && !is_in_or_below(folder, root) {
-            return Err(invalid(format!("security: the file is not in or below `{root}`")).at(&place.path));
+            return Err(invalid(format!("security: the file is not in or below `{root}`")).in_file(&resolved.path));
         }
-        if let Some(size) = self.files.size(&place.path)? {
-            self.check(usize::try_from(size).unwrap_or(usize::MAX), &place.path)?;
+        if let Some(size) = self.files.size(&resolved.path)? {
+            self.check_size(usize::try_from(size).unwrap_or(usize::MAX), &resolved.path)?;
         }
-        let bytes = self.files.read(&place.path)?;
-        self.check(bytes.len(), &place.path)?;
-        self.bytes.set(self.bytes.get() + bytes.len());
-        self.read.borrow_mut().insert(place.path.clone());
-        Ok(Loaded { path: place.path, id, bytes })
+        let bytes = self.files.read(&resolved.path)?;
+        self.check_size(bytes.len(), &resolved.path)?;
+        self.bytes_read.set(self.bytes_read.get() + bytes.len());
+        self.paths_read.borrow_mut().insert(resolved.path.clone());
+        Ok(LoadedFile { path: resolved.path, id, bytes })
     }
 
     /// Reads a file named in a kustomization of folder `root`.
-    pub(super) fn load(&self, root: &str, path: &str) -> Result<Loaded> {
+    pub(super) fn load(&self, root: &str, path: &str) -> Result<LoadedFile> {
         if is_url(path) {
-            return Err(unsupported(format!("the remote file `{path}`")).at(root));
+            return Err(unsupported(format!("the remote file `{path}`")).in_file(root));
         }
         match self.find(root, path)? {
-            Some(place) => self.load_place(root, place),
-            None => Err(invalid("no such file").at(&join(root, path).unwrap_or_default())),
+            Some(resolved) => self.load_resolved(root, resolved),
+            None => Err(invalid("no such file").in_file(&join(root, path).unwrap_or_default())),
         }
     }
 
-    /// Checks that a file of so many bytes fits the budgets.
-    fn check(&self, bytes: usize, path: &str) -> Result<()> {
+    /// Checks a file's size against the limits for one file and for the whole build.
+    fn check_size(&self, bytes: usize, path: &str) -> Result<()> {
         let limits = &self.options.limits;
         if bytes > limits.file_bytes {
-            return Err(over_limit(format!("{} bytes in one file", limits.file_bytes)).at(path));
+            return Err(over_limit(format!("{} bytes in one file", limits.file_bytes)).in_file(path));
         }
-        if self.bytes.get().saturating_add(bytes) > limits.total_bytes {
-            return Err(over_limit(format!("{} bytes in one build", limits.total_bytes)).at(path));
+        if self.bytes_read.get().saturating_add(bytes) > limits.total_bytes {
+            return Err(over_limit(format!("{} bytes in one build", limits.total_bytes)).in_file(path));
         }
         Ok(())
     }
 }
 
-/// The error for a path that leaves the tree.
-fn outside(root: &str, path: &str) -> BuildError {
-    invalid(format!("the path `{path}` leaves the tree")).at(root)
+fn outside_tree_error(root: &str, path: &str) -> BuildError {
+    invalid(format!("the path `{path}` leaves the tree")).in_file(root)
 }
 
-/// Joins a path to a folder and cleans it by text alone, as kustomize does before it looks at links.
+/// Joins paths and resolves `..` without following links, as kustomize does. Returns `None` if the result leaves the tree.
 pub(super) fn join(folder: &str, path: &str) -> Option<String> {
     if path.starts_with('/') {
         return None;
@@ -118,7 +113,6 @@ pub(super) fn join(folder: &str, path: &str) -> Option<String> {
     Some(parts.join("/"))
 }
 
-/// Whether a folder is `root` or lies below it.
 pub(super) fn is_in_or_below(folder: &str, root: &str) -> bool {
     root.is_empty() || folder == root || folder.strip_prefix(root).is_some_and(|rest| rest.starts_with('/'))
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::budget::Budget;
+use super::budget::NodeBudget;
 use super::error::BuildError;
 use super::options::Limits;
 use super::{documents, json};
@@ -15,13 +15,13 @@ use super::{documents, json};
 ///
 /// Fails if the file is not valid YAML or JSON, or exceeds a limit.
 pub fn read_manifest(path: &str, bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
-    read_documents(bytes).map_err(|error| error.at(path))
+    read_documents(bytes).map_err(|error| error.in_file(path))
 }
 
 fn read_documents(bytes: &[u8]) -> Result<Vec<Value>, BuildError> {
     let limits = Limits::default();
-    let budget = Budget::new(&limits);
-    let text = documents::text_of(bytes)?;
+    let budget = NodeBudget::new(&limits);
+    let text = documents::decode_text(bytes)?;
 
     let mut objects = Vec::new();
     for document in documents::split(&text)? {

@@ -1,17 +1,15 @@
 //! The `$patch` directive of strategic merges.
 //!
-//! A directive is taken out of the patch when it is read, as in kustomize. Only `delete`, `replace` and `merge` exist.
+//! Reading a directive removes it from the patch, as in kustomize.
 
 use super::error::{Result, unsupported};
 use super::merge_list::set_element;
 use super::node::{Map, Node};
 
-/// The key of a directive.
-const KEY: &str = "$patch";
+const DIRECTIVE_KEY: &str = "$patch";
 
-/// What a directive asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Directive {
+pub(super) enum PatchDirective {
     /// Merge, the default.
     Merge,
     /// Take the patch instead of the target.
@@ -20,31 +18,31 @@ pub(super) enum Directive {
     Delete,
 }
 
-/// Returns the directive of a mapping in a patch and takes it out.
-pub(super) fn take_from_map(map: &mut Map) -> Result<Directive> {
-    let Some(value) = map.get(KEY) else { return Ok(Directive::Merge) };
-    let directive = directive(value.text())?;
-    map.remove(KEY);
+/// Removes the directive from a mapping and returns it.
+pub(super) fn take_from_map(map: &mut Map) -> Result<PatchDirective> {
+    let Some(value) = map.get(DIRECTIVE_KEY) else { return Ok(PatchDirective::Merge) };
+    let directive = parse_directive(value.text())?;
+    map.remove(DIRECTIVE_KEY);
     Ok(directive)
 }
 
-/// Returns the directive of a list in a patch and takes its element out.
-pub(super) fn take_from_list(items: &mut Vec<Node>) -> Result<Directive> {
-    let found = items.iter().find_map(|item| Some((item.as_map()?.entries.len(), item.get(KEY)?.text().to_owned())));
-    // In a larger element it belongs to that, not to the list.
-    let Some((1, word)) = found else { return Ok(Directive::Merge) };
-    let directive = directive(&word)?;
-    set_element(items, None, &[KEY], &[word]);
+/// Removes the element `- $patch: ...` from a list and returns its directive.
+pub(super) fn take_from_list(items: &mut Vec<Node>) -> Result<PatchDirective> {
+    let found =
+        items.iter().find_map(|item| Some((item.as_map()?.entries.len(), item.get(DIRECTIVE_KEY)?.text().to_owned())));
+    // If the element has other fields, the directive applies to that element and not to the list.
+    let Some((1, name)) = found else { return Ok(PatchDirective::Merge) };
+    let directive = parse_directive(&name)?;
+    set_element(items, None, &[DIRECTIVE_KEY], &[name]);
     Ok(directive)
 }
 
-/// Reads the word of a directive.
-fn directive(word: &str) -> Result<Directive> {
-    match word {
-        "delete" => Ok(Directive::Delete),
-        "replace" => Ok(Directive::Replace),
-        "merge" => Ok(Directive::Merge),
-        // kustomize fails on it, or keeps it as a field where the target has nothing.
+fn parse_directive(name: &str) -> Result<PatchDirective> {
+    match name {
+        "delete" => Ok(PatchDirective::Delete),
+        "replace" => Ok(PatchDirective::Replace),
+        "merge" => Ok(PatchDirective::Merge),
+        // kustomize either fails, or keeps it as an ordinary field if the target lacks the mapping.
         other => Err(unsupported(format!("the `$patch` word `{other}`"))),
     }
 }

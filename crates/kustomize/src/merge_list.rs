@@ -1,48 +1,47 @@
-//! Merging of lists that have merge keys, and of lists of plain values.
+//! The strategic merge of lists. Elements are matched by their merge keys, such as `name` for containers.
 //!
-//! What the patch adds comes first, then the target's elements in their order; the rules for several keys with gaps
-//! (`containerPort`, `protocol`) are kustomize's, faults included.
+//! The patch's elements come first, followed by the target's. A list can have several keys of which an element omits
+//! some, such as `containerPort` and `protocol`. The rules for that case follow kustomize, including its bugs.
 
 use super::error::{Result, unsupported};
 use super::field_write::{set_scalar, set_text, wrong_kind};
 use super::node::{Node, Tag};
-use super::schema::Schema;
-use super::strategic_merge::{Merger, Outcome, Patch};
+use super::schema::MergeSchema;
+use super::strategic_merge::{MergeOutcome, Merger, PatchSource};
 
-/// The target's elements and the patch's.
-type Lists<'a> = (&'a mut Vec<Node>, Patch<'a, Vec<Node>>);
-
-/// Merges the lists; returns the new elements.
+/// Merges `patch` into `dest` and returns the resulting elements. Empty `keys` means a list of scalars.
 pub(super) fn merge(
     merger: &mut Merger,
-    mut lists: Lists<'_>,
-    schema: Option<Schema>,
+    dest: &mut Vec<Node>,
+    mut patch: PatchSource<'_, Vec<Node>>,
+    schema: Option<MergeSchema>,
     keys: &[&str],
 ) -> Result<Vec<Node>> {
     if keys.is_empty() {
-        return plain(lists);
+        return merge_scalars(dest, patch);
     }
-    let mut all_values = element_values(&lists, keys)?;
+    let mut all_values = collect_key_values(dest, &patch, keys)?;
     if keys.len() > 1 {
-        fill_gaps(&mut all_values);
+        fill_missing_values(&mut all_values);
     }
     let mut items = Vec::new();
     let mut last_keys: Vec<&str> = Vec::new();
     for values in &all_values {
-        let (valid_keys, valid_values) = valid(&all_values, values, keys);
-        merge_element(merger, &mut lists, &mut items, schema, (&valid_keys, &valid_values))?;
+        let (valid_keys, valid_values) = select_used_keys(&all_values, values, keys);
+        merge_element(merger, dest, &mut patch, &mut items, schema, &valid_keys, &valid_values)?;
         last_keys = valid_keys;
     }
     if all_values.is_empty() {
-        return Ok(std::mem::take(lists.0));
+        return Ok(std::mem::take(dest));
     }
-    append(&mut items, lists.0, &last_keys);
+    append_dest_elements(&mut items, dest, &last_keys);
     Ok(items)
 }
 
-/// Merges plain values, as those of `finalizers`, each once; the target's own form of a value stays.
-fn plain((dest, patch): Lists<'_>) -> Result<Vec<Node>> {
-    let mut added = if let Patch::Over(origin) = patch { std::mem::take(origin) } else { Vec::new() };
+/// Returns the union of two lists of scalars, such as `finalizers`. A value in both keeps the target's style.
+fn merge_scalars(dest: &mut Vec<Node>, patch: PatchSource<'_, Vec<Node>>) -> Result<Vec<Node>> {
+    let mut added =
+        if let PatchSource::Present(patch_items) = patch { std::mem::take(patch_items) } else { Vec::new() };
     for node in &mut added {
         let value = node.text().to_owned();
         set_scalar(node, &value, Tag::None)?;
@@ -52,55 +51,58 @@ fn plain((dest, patch): Lists<'_>) -> Result<Vec<Node>> {
         if node.is_empty() || !matches!(node, Node::Scalar(_)) {
             return Err(unsupported("a merged list of plain values that holds something else"));
         }
-        match items.iter_mut().find(|known| known.text() == node.text()) {
-            Some(known) => *known = node,
+        match items.iter_mut().find(|existing| existing.text() == node.text()) {
+            Some(existing) => *existing = node,
             None => items.push(node),
         }
     }
     Ok(items)
 }
 
-/// Merges the element with the given key values.
+/// Merges the element with the given key values, and adds the result to `items`.
 fn merge_element(
     merger: &mut Merger,
-    (dest, patch): &mut Lists<'_>,
+    dest: &mut Vec<Node>,
+    patch: &mut PatchSource<'_, Vec<Node>>,
     items: &mut Vec<Node>,
-    schema: Option<Schema>,
-    (keys, values): (&[&str], &[String]),
+    schema: Option<MergeSchema>,
+    keys: &[&str],
+    values: &[String],
 ) -> Result<()> {
-    let (search_keys, search_values) = valid(&[values.to_vec()], values, keys);
+    let (search_keys, search_values) = select_used_keys(&[values.to_vec()], values, keys);
     let find = |items: &[Node]| {
         items.iter().position(|item| {
             let mut wanted = search_keys.iter().zip(&search_values);
             wanted.all(|(key, value)| item.get(key).is_some_and(|field| field.text() == value))
         })
     };
-    let dest_at = find(dest);
-    let from = match patch {
-        Patch::Itself => Patch::Itself,
-        Patch::Silent => Patch::Silent,
-        Patch::Over(origin) => find(origin).map_or(Patch::Silent, |at| Patch::Over(&mut origin[at])),
+    let dest_index = find(dest);
+    let element_patch = match patch {
+        PatchSource::SameNode => PatchSource::SameNode,
+        PatchSource::Absent => PatchSource::Absent,
+        PatchSource::Present(patch_items) => {
+            find(patch_items).map_or(PatchSource::Absent, |index| PatchSource::Present(&mut patch_items[index]))
+        }
     };
-    let (mut value, is_dest) = match merger.walk(dest_at.map(|at| &mut dest[at]), from, schema)? {
-        Outcome::Gone => (None, false),
-        Outcome::Dest => (dest_at.map(|at| dest[at].clone()), true),
-        Outcome::New(node) => (Some(node), false),
+    let (mut value, is_dest) = match merger.walk(dest_index.map(|index| &mut dest[index]), element_patch, schema)? {
+        MergeOutcome::Removed => (None, false),
+        MergeOutcome::Kept => (dest_index.map(|index| dest[index].clone()), true),
+        MergeOutcome::Replaced(node) => (Some(node), false),
     };
-    let is_void = |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
-    let Some(node) = value.as_mut().filter(|node| !is_void(node)) else {
+    let is_removed = |node: &Node| node.is_null() || node.as_map().is_some_and(|map| map.entries.is_empty());
+    let Some(node) = value.as_mut().filter(|node| !is_removed(node)) else {
         set_element(dest, None, keys, values);
         return Ok(());
     };
-    complete(node, keys, values)?;
-    if is_dest && let Some(at) = dest_at {
-        complete(&mut dest[at], keys, values)?;
+    add_missing_keys(node, keys, values)?;
+    if is_dest && let Some(index) = dest_index {
+        add_missing_keys(&mut dest[index], keys, values)?;
     }
     set_element(items, Some(node), keys, values);
     Ok(())
 }
 
-/// Sets the keys an element lacks.
-fn complete(node: &mut Node, keys: &[&str], values: &[String]) -> Result<()> {
+fn add_missing_keys(node: &mut Node, keys: &[&str], values: &[String]) -> Result<()> {
     let Node::Map(map) = node else { return Err(wrong_kind("a mapping", node)) };
     for (key, value) in keys.iter().zip(values).filter(|(_, value)| !value.is_empty()) {
         if map.get(key).is_none() {
@@ -110,11 +112,11 @@ fn complete(node: &mut Node, keys: &[&str], values: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// The key values of all elements, the patch's first, each once.
-fn element_values((dest, patch): &Lists<'_>, keys: &[&str]) -> Result<Vec<Vec<String>>> {
+/// Returns the distinct key values of all elements, the patch's first. A missing key has an empty value.
+fn collect_key_values(dest: &[Node], patch: &PatchSource<'_, Vec<Node>>, keys: &[&str]) -> Result<Vec<Vec<String>>> {
     let mut all: Vec<Vec<String>> = Vec::new();
-    let origin = if let Patch::Over(origin) = patch { origin.as_slice() } else { &[] };
-    for item in origin.iter().chain(dest.iter()) {
+    let patch_items = if let PatchSource::Present(patch_items) = patch { patch_items.as_slice() } else { &[] };
+    for item in patch_items.iter().chain(dest.iter()) {
         if item.is_empty() || item.as_map().is_none() {
             return Err(unsupported("a merged list with other elements than mappings"));
         }
@@ -127,11 +129,11 @@ fn element_values((dest, patch): &Lists<'_>, keys: &[&str]) -> Result<Vec<Vec<St
     Ok(all)
 }
 
-/// Makes values that differ only in gaps the same.
-fn fill_gaps(all: &mut [Vec<String>]) {
+/// Fills in missing key values from a compatible element: `[80, ""]` next to `[80, TCP]` becomes `[80, TCP]`.
+fn fill_missing_values(all: &mut [Vec<String>]) {
     for left in 0..all.len() {
         for right in 0..all.len() {
-            if let Some(joined) = joined(&all[left], &all[right]) {
+            if let Some(joined) = unify_key_values(&all[left], &all[right]) {
                 all[left].clone_from(&joined);
                 all[right] = joined;
             }
@@ -139,23 +141,26 @@ fn fill_gaps(all: &mut [Vec<String>]) {
     }
 }
 
-/// The common form of two value lists: one value in common, and no two values that differ.
-fn joined(left: &[String], right: &[String]) -> Option<Vec<String>> {
+/// Combines the key values of two elements if at least one is equal and none conflict.
+fn unify_key_values(left: &[String], right: &[String]) -> Option<Vec<String>> {
     let pairs = || left.iter().zip(right);
     let differ = |(a, b): (&String, &String)| a != b && !a.is_empty() && !b.is_empty();
-    let is_one = pairs().any(|(a, b)| a == b) && !pairs().any(differ);
-    is_one.then(|| pairs().map(|(a, b)| if a.is_empty() { b.clone() } else { a.clone() }).collect())
+    let is_compatible = pairs().any(|(a, b)| a == b) && !pairs().any(differ);
+    is_compatible.then(|| pairs().map(|(a, b)| if a.is_empty() { b.clone() } else { a.clone() }).collect())
 }
 
-/// The keys that any element has a value for, and this element's values for them.
-fn valid<'k>(all: &[Vec<String>], values: &[String], keys: &[&'k str]) -> (Vec<&'k str>, Vec<String>) {
-    let is_used = |at: usize| all.iter().any(|values| !values[at].is_empty());
-    let none = !(0..keys.len()).any(is_used);
-    (0..keys.len()).filter(|&at| none || is_used(at)).map(|at| (keys[at], values[at].clone())).unzip()
+/// Returns the keys that at least one element sets, with their `values`. Returns all keys if none is set.
+fn select_used_keys<'k>(all: &[Vec<String>], values: &[String], keys: &[&'k str]) -> (Vec<&'k str>, Vec<String>) {
+    let is_used = |index: usize| all.iter().any(|values| !values[index].is_empty());
+    let is_none_used = !(0..keys.len()).any(is_used);
+    (0..keys.len())
+        .filter(|&index| is_none_used || is_used(index))
+        .map(|index| (keys[index], values[index].clone()))
+        .unzip()
 }
 
-/// Adds the target's elements behind the merged ones; one that is there already takes its place.
-fn append(items: &mut Vec<Node>, dest: &[Node], keys: &[&str]) {
+/// Appends the target's elements to the merged ones. An element with the same keys is replaced.
+fn append_dest_elements(items: &mut Vec<Node>, dest: &[Node], keys: &[&str]) {
     for item in dest {
         let mut values = Vec::new();
         for key in keys {
@@ -171,7 +176,7 @@ fn append(items: &mut Vec<Node>, dest: &[Node], keys: &[&str]) {
     }
 }
 
-/// Sets the elements that match to `element`, or removes them; adds it when none matches.
+/// Replaces the matching elements with `element`, or appends it if none match. `None` removes the matches.
 pub(super) fn set_element(items: &mut Vec<Node>, element: Option<&Node>, keys: &[&str], values: &[String]) {
     let mut is_found = false;
     for item in std::mem::take(items) {
@@ -187,10 +192,9 @@ pub(super) fn set_element(items: &mut Vec<Node>, element: Option<&Node>, keys: &
     }
 }
 
-/// Whether an element has the wanted values, of which an empty one matches any; a key without one takes over the answer for
-/// the key before it.
+/// Whether an element has the given key values. An empty value matches any, and keys beyond `values` are ignored.
 fn matches_keys(item: &Node, keys: &[&str], values: &[String]) -> bool {
-    let has =
+    let has_value =
         |(key, value): (&&str, &String)| item.get(key).is_some_and(|field| value.is_empty() || field.text() == value);
-    !keys.is_empty() && !values.is_empty() && keys.iter().zip(values).all(has)
+    !keys.is_empty() && !values.is_empty() && keys.iter().zip(values).all(has_value)
 }

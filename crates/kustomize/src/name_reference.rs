@@ -1,23 +1,23 @@
-//! Name references: after names and namespaces have changed, the fields that name other objects follow.
+//! Updates references to renamed objects, such as a `secretRef` to a Secret that got a prefix or a hash suffix.
 //!
-//! Runs once, at the root. Which fields name which kinds is in `configuration`; among several objects that
-//! had the old name, kind, namespace, prefixes and suffixes decide, and what stays ambiguous is an error.
+//! This runs once for the top-level kustomization. `configuration` lists the fields that hold references. If several
+//! objects had the old name, they are narrowed down by kind, namespace, prefixes and suffixes. A tie is an error.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
-use super::collection::Collection;
-use super::configuration::Reference;
+use super::collection::ObjectCollection;
+use super::configuration::NameReference;
 use super::error::{Result, invalid};
-use super::field_spec::{Create, descend};
+use super::field_spec::{CreateMode, descend};
 use super::field_write::{set_scalar, set_text, wrong_kind};
 use super::id::{Gvk, Id, NO_NAMESPACE, is_selected};
-use super::json::{self, Writing};
+use super::json::{self, RoundTrip};
 use super::node::{Map, Node, Tag};
 use super::object::{Object, PREFIXES, SUFFIXES};
 
-/// What is known of an object that may be named.
-struct Candidate {
+/// An object that a reference may point to.
+struct ReferenceCandidate {
     id: Id,
     /// Its earlier identities, oldest first.
     previous: Vec<Id>,
@@ -25,64 +25,68 @@ struct Candidate {
     affixes: [Vec<String>; 2],
 }
 
-/// All objects, and where to look for one.
+/// All objects of the build, with lookup tables.
 #[derive(Default)]
-struct Index {
-    all: Vec<Candidate>,
-    /// The places of the objects that had a name.
+struct CandidateIndex {
+    all: Vec<ReferenceCandidate>,
+    /// Indices into `all` by previous name.
     by_name: HashMap<Arc<str>, Vec<usize>>,
-    /// The places of the objects that came from a namespace.
+    /// Indices into `all` by original namespace.
     by_origin: HashMap<String, Vec<usize>>,
 }
 
-/// Fixes all name references.
-pub(super) fn fix(collection: &mut Collection, references: &[Reference]) -> Result<()> {
-    let index = Index::new(collection);
-    for (me, object) in index.all.iter().zip(&mut collection.objects) {
-        let original = &me.original().gvk;
+pub(super) fn update_references(collection: &mut ObjectCollection, references: &[NameReference]) -> Result<()> {
+    let index = CandidateIndex::new(collection);
+    for (referrer, object) in index.all.iter().zip(&mut collection.objects) {
+        let original = &referrer.original().gvk;
         let namespaces = service_account_namespaces(object)?;
-        let role = role_of(&object.node);
+        let role = role_ref_kind(&object.node);
         for reference in references {
-            for spec in reference.field_specs.iter().filter(|spec| spec.is_for(original)) {
+            for spec in reference.field_specs.iter().filter(|spec| spec.applies_to(original)) {
                 let role = role.as_ref().filter(|_| spec.path.ends_with(&["roleRef".to_owned(), "name".to_owned()]));
-                let search = Search { index: &index, me, namespaces: &namespaces, target: reference.target(), role };
-                descend(&mut object.node, &spec.path, Create::Nothing, &mut |node| search.set(node))?;
+                let resolver = ReferenceResolver {
+                    index: &index,
+                    referrer,
+                    namespaces: &namespaces,
+                    target: reference.target(),
+                    role,
+                };
+                descend(&mut object.node, &spec.path, CreateMode::Nothing, &mut |node| resolver.update_field(node))?;
             }
         }
     }
     Ok(())
 }
 
-impl Candidate {
-    /// Its first identity.
+impl ReferenceCandidate {
     fn original(&self) -> &Id {
         self.previous.first().unwrap_or(&self.id)
     }
 }
 
-impl Index {
-    fn new(collection: &Collection) -> Self {
+impl CandidateIndex {
+    fn new(collection: &ObjectCollection) -> Self {
         let mut index = Self::default();
-        for (at, object) in collection.objects.iter().enumerate() {
+        for (position, object) in collection.objects.iter().enumerate() {
             let mut previous = object.all_ids();
             previous.pop();
             let list = |key| object.annotation_list(key).into_iter().map(str::to_owned).collect();
-            let candidate = Candidate { id: object.id(), previous, affixes: [list(PREFIXES), list(SUFFIXES)] };
+            let candidate = ReferenceCandidate { id: object.id(), previous, affixes: [list(PREFIXES), list(SUFFIXES)] };
             for id in &candidate.previous {
-                let places = index.by_name.entry(Arc::clone(&id.name)).or_default();
-                if places.last() != Some(&at) {
-                    places.push(at);
+                let indices = index.by_name.entry(Arc::clone(&id.name)).or_default();
+                if indices.last() != Some(&position) {
+                    indices.push(position);
                 }
             }
             let namespace = candidate.original().effective_namespace().to_owned();
-            index.by_origin.entry(namespace).or_default().push(at);
+            index.by_origin.entry(namespace).or_default().push(position);
             index.all.push(candidate);
         }
         index
     }
 }
 
-/// The namespaces of the service accounts that a `RoleBinding` names.
+/// Returns the namespaces of the service accounts among the subjects of a `RoleBinding`.
 fn service_account_namespaces(object: &Object) -> Result<HashSet<String>> {
     let mut namespaces = HashSet::new();
     if object.kind() != "RoleBinding" {
@@ -96,7 +100,9 @@ fn service_account_namespaces(object: &Object) -> Result<HashSet<String>> {
         if !is_string(kind) || (is_account && !is_string(namespace)) {
             return Err(invalid("the kind or namespace of a subject is not a string"));
         }
-        namespaces.extend(Some(namespace.text().to_owned()).filter(|_| is_account));
+        if is_account {
+            namespaces.insert(namespace.text().to_owned());
+        }
     }
     Ok(namespaces)
 }
@@ -104,86 +110,83 @@ fn service_account_namespaces(object: &Object) -> Result<HashSet<String>> {
 /// Whether a node decodes to a string.
 fn is_string(node: &Node) -> bool {
     let is_time = matches!(node, Node::Scalar(scalar) if scalar.tag == Tag::Timestamp);
-    !is_time && json::of_node(node, Writing::Skipped).is_ok_and(|data| data.is_string())
+    !is_time && json::from_node(node, RoundTrip::Skipped).is_ok_and(|data| data.is_string())
 }
 
-/// The kind a `roleRef` names.
-fn role_of(node: &Node) -> Option<Gvk> {
+fn role_ref_kind(node: &Node) -> Option<Gvk> {
     let role = node.get("roleRef")?;
     let group = role.get("apiGroup")?;
     let kind = role.get("kind")?;
     Some(Gvk { group: group.text().into(), version: Arc::from(""), kind: kind.text().into() })
 }
 
-/// The search for the object that one field names.
-struct Search<'a> {
-    index: &'a Index,
-    /// The object the field is in.
-    me: &'a Candidate,
-    /// The namespaces of the service accounts it names, beside its own.
+/// Resolves and updates the references in one field.
+struct ReferenceResolver<'a> {
+    index: &'a CandidateIndex,
+    /// The object that contains the field.
+    referrer: &'a ReferenceCandidate,
+    /// The other namespaces that the referrer can refer to, through its service account subjects.
     namespaces: &'a HashSet<String>,
-    /// The kind that is named.
+    /// The group, version and kind that the field refers to.
     target: [&'a str; 3],
-    /// The kind in the `roleRef`, if the field is the name in that.
+    /// The kind in `roleRef`, if the field is `roleRef.name`.
     role: Option<&'a Gvk>,
 }
 
-impl Search<'_> {
-    /// Whether an object may be named: a cluster-scoped one, one of the same namespace, a named service account's.
-    fn reaches(&self, other: &Id) -> bool {
-        let me = &self.me.id;
-        me.is_cluster_scoped
+impl ReferenceResolver<'_> {
+    /// Whether the referrer can refer to an object, judging by their namespaces.
+    fn can_reach(&self, other: &Id) -> bool {
+        let referrer = &self.referrer.id;
+        referrer.is_cluster_scoped
             || other.is_cluster_scoped
-            || other.effective_namespace() == me.effective_namespace()
+            || other.effective_namespace() == referrer.effective_namespace()
             || self.namespaces.contains(&*other.namespace)
     }
 
-    /// The objects that had a name and may be named.
-    fn named(&self, name: &str) -> Vec<&Candidate> {
-        let places = self.index.by_name.get(name).into_iter().flatten();
-        places.map(|&at| &self.index.all[at]).filter(|candidate| self.reaches(&candidate.id)).collect()
+    /// Returns the reachable objects that previously had this name.
+    fn find_by_previous_name(&self, name: &str) -> Vec<&ReferenceCandidate> {
+        let indices = self.index.by_name.get(name).into_iter().flatten();
+        indices.map(|&position| &self.index.all[position]).filter(|candidate| self.can_reach(&candidate.id)).collect()
     }
 
-    /// Fixes one field: a name, a map with name and namespace, or a list of either.
-    fn set(&self, node: &mut Node) -> Result<()> {
+    /// Updates a field that holds a name, a map with name and namespace, or a list of either.
+    fn update_field(&self, node: &mut Node) -> Result<()> {
         match node {
             _ if node.is_null() => Ok(()),
-            Node::Scalar(_) => self.set_name(node),
-            Node::Map(map) => self.set_map(map),
+            Node::Scalar(_) => self.update_name(node),
+            Node::Map(map) => self.update_map(map),
             Node::List(list) => list.items.iter_mut().try_for_each(|item| match item {
                 _ if item.is_null() => Ok(()),
-                Node::Scalar(_) => self.set_name(item),
-                Node::Map(map) => self.set_map(map),
+                Node::Scalar(_) => self.update_name(item),
+                Node::Map(map) => self.update_map(map),
                 Node::List(_) => Err(wrong_kind("a string or a mapping", item)),
             }),
         }
     }
 
-    /// Fixes a name.
-    fn set_name(&self, node: &mut Node) -> Result<()> {
-        match self.select(node.text(), self.named(node.text()), |a, b| a.name == b.name)? {
+    fn update_name(&self, node: &mut Node) -> Result<()> {
+        match self.select(node.text(), self.find_by_previous_name(node.text()), |a, b| a.name == b.name)? {
             Some(id) if *id.name != *node.text() => set_scalar(node, &id.name, Tag::None),
             _ => Ok(()),
         }
     }
 
-    /// Fixes name and namespace of a map.
-    fn set_map(&self, map: &mut Map) -> Result<()> {
+    fn update_map(&self, map: &mut Map) -> Result<()> {
         let Some(name) = map.get("name").map(|node| node.text().to_owned()) else {
             return Err(invalid("a name reference leads to a map without `name`"));
         };
-        let mut candidates = self.named(&name);
+        let mut candidates = self.find_by_previous_name(&name);
         if let Some(namespace) = map.get("namespace").map(Node::text) {
-            // The objects that came from the namespace are meant, or those that are in it if none came from it.
+            // Match by original namespace. If no object started in this namespace, match by current namespace.
             let mut origins = self.index.by_origin.get(namespace).into_iter().flatten();
-            let is_origin = origins.any(|&at| self.reaches(&self.index.all[at].id));
+            let is_origin = origins.any(|&position| self.can_reach(&self.index.all[position].id));
             candidates.retain(|candidate| {
                 let id = if is_origin { candidate.original() } else { &candidate.id };
                 namespace != NO_NAMESPACE && id.effective_namespace() == namespace
             });
         }
-        let same = |a: &Id, b: &Id| a.name == b.name && a.namespace == b.namespace;
-        let Some(id) = self.select(&name, candidates, same)? else { return Ok(()) };
+        let is_equivalent = |a: &Id, b: &Id| a.name == b.name && a.namespace == b.namespace;
+        let Some(id) = self.select(&name, candidates, is_equivalent)? else { return Ok(()) };
         if *id.name == *name && id.namespace.is_empty() {
             return Ok(());
         }
@@ -194,47 +197,47 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Picks the object that had a name; `same` says whether two candidates may stand for each other.
+    /// Picks the object that `name` refers to. Several matches are fine if `is_equivalent` holds for them.
     fn select<'c>(
         &self,
         name: &str,
-        mut left: Vec<&'c Candidate>,
-        same: impl Fn(&Id, &Id) -> bool,
+        mut candidates: Vec<&'c ReferenceCandidate>,
+        is_equivalent: impl Fn(&Id, &Id) -> bool,
     ) -> Result<Option<&'c Id>> {
-        left.retain(|candidate| self.is_candidate(candidate, name));
-        if left.len() > 1 {
-            left.retain(|candidate| same_affixes(candidate, self.me, true));
+        candidates.retain(|candidate| self.is_candidate(candidate, name));
+        if candidates.len() > 1 {
+            candidates.retain(|candidate| same_affixes(candidate, self.referrer, true));
         }
-        if left.len() > 1 {
-            left.retain(|candidate| same_affixes(candidate, self.me, false));
+        if candidates.len() > 1 {
+            candidates.retain(|candidate| same_affixes(candidate, self.referrer, false));
         }
-        match left.as_slice() {
+        match candidates.as_slice() {
             [] => Ok(None),
-            [first, rest @ ..] if rest.iter().all(|other| same(&first.id, &other.id)) => Ok(Some(&first.id)),
+            [first, rest @ ..] if rest.iter().all(|other| is_equivalent(&first.id, &other.id)) => Ok(Some(&first.id)),
             _ => {
-                let me = &self.me.id;
-                Err(invalid(format!("several objects may be meant by the name `{name}` in `{me}`")))
+                let referrer = &self.referrer.id;
+                Err(invalid(format!("several objects may be meant by the name `{name}` in `{referrer}`")))
             }
         }
     }
 
-    /// Whether an object had the name, is of the kind and lives where the referrer can see it.
-    fn is_candidate(&self, candidate: &Candidate, name: &str) -> bool {
-        let me = &self.me.id;
+    /// Whether an object previously had the name, has the right kind, and is visible to the referrer.
+    fn is_candidate(&self, candidate: &ReferenceCandidate, name: &str) -> bool {
+        let referrer = &self.referrer.id;
         let id = &candidate.id;
-        let was = |matches: &dyn Fn(&Id) -> bool| candidate.previous.iter().any(matches);
-        was(&|id| *id.name == *name)
-            && was(&|id| is_selected(id.gvk.parts(), self.target))
-            && self.role.is_none_or(|role| was(&|id| is_selected(id.gvk.parts(), role.parts())))
-            && (me.is_cluster_scoped
+        let had_id = |matches: &dyn Fn(&Id) -> bool| candidate.previous.iter().any(matches);
+        had_id(&|id| *id.name == *name)
+            && had_id(&|id| is_selected(id.gvk.parts(), self.target))
+            && self.role.is_none_or(|role| had_id(&|id| is_selected(id.gvk.parts(), role.parts())))
+            && (referrer.is_cluster_scoped
                 || id.is_cluster_scoped
                 || &*id.gvk.kind == "ServiceAccount"
-                || me.effective_namespace() == id.effective_namespace())
+                || referrer.effective_namespace() == id.effective_namespace())
     }
 }
 
-/// Whether two objects went through the same prefixes and suffixes at the end; with `lenient`, none fits all.
-fn same_affixes(left: &Candidate, right: &Candidate, lenient: bool) -> bool {
+/// Whether the outermost prefixes and suffixes of two objects agree. With `lenient`, an empty list matches any.
+fn same_affixes(left: &ReferenceCandidate, right: &ReferenceCandidate, lenient: bool) -> bool {
     left.affixes.iter().zip(&right.affixes).all(|(left, right)| {
         let is_any = lenient && (left.is_empty() || right.is_empty());
         is_any || same_ending(left, right)

@@ -1,49 +1,49 @@
-//! The namespace transformer: the namespace of every object, and of the fields that name one.
+//! The transformer for `namespace`. It sets the namespace of every object, and the fields that refer to a namespace.
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::Result;
-use super::field_spec::{Create, FieldSpec, descend};
+use super::field_spec::{CreateMode, FieldSpec, descend};
 use super::field_write::{set_scalar, wrong_kind};
 use super::node::{Node, Scalar, Tag};
 use super::object::Object;
 
-pub(super) fn set_namespace(collection: &mut Collection, namespace: &str, specs: &[FieldSpec]) -> Result<()> {
+pub(super) fn set_namespace(collection: &mut ObjectCollection, namespace: &str, specs: &[FieldSpec]) -> Result<()> {
     if namespace.is_empty() {
         return Ok(());
     }
     for object in &mut collection.objects {
         object.store_previous_id()?;
-        namespace_of(object, namespace, specs)?;
+        set_object_namespace(object, namespace, specs)?;
     }
     collection.check_unique()
 }
 
-/// Sets the namespace of one object.
-fn namespace_of(object: &mut Object, namespace: &str, specs: &[FieldSpec]) -> Result<()> {
+fn set_object_namespace(object: &mut Object, namespace: &str, specs: &[FieldSpec]) -> Result<()> {
     let gvk = object.gvk();
     let mut set = |node: &mut Node| set_scalar(node, namespace, Tag::Str);
     if !gvk.is_cluster_scoped() {
         let path = ["metadata".to_owned(), "namespace".to_owned()];
-        descend(&mut object.node, &path, Create::Scalar(Tag::None), &mut set)?;
+        descend(&mut object.node, &path, CreateMode::Scalar(Tag::None), &mut set)?;
     }
     if matches!(&*gvk.kind, "RoleBinding" | "ClusterRoleBinding") {
-        default_subjects(&mut object.node, namespace)?;
+        update_default_subjects(&mut object.node, namespace)?;
     }
     let is_core = object.api_version() == "v1";
-    for spec in specs.iter().filter(|spec| is_data(spec) && (is_core || *spec.path != ["metadata", "name"])) {
-        spec.apply(&gvk, &mut object.node, Create::Scalar(Tag::Str), &mut set)?;
+    // The spec for `metadata/name` renames a Namespace. It must not apply to a kind of that name in another group.
+    for spec in specs.iter().filter(|spec| is_ordinary_spec(spec) && (is_core || *spec.path != ["metadata", "name"])) {
+        spec.apply(&gvk, &mut object.node, CreateMode::Scalar(Tag::Str), &mut set)?;
     }
     Ok(())
 }
 
-/// Whether a spec is followed as it stands; some fields have rules of their own above.
-fn is_data(spec: &FieldSpec) -> bool {
+/// Returns false for the fields that [`set_object_namespace`] handles with special rules.
+fn is_ordinary_spec(spec: &FieldSpec) -> bool {
     let is_binding = matches!(spec.kind.as_str(), "RoleBinding" | "ClusterRoleBinding");
     *spec.path != ["metadata", "namespace"] && !(is_binding && *spec.path == ["subjects", "namespace"])
 }
 
 /// Sets the namespace of the subjects named `default`.
-fn default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
+fn update_default_subjects(node: &mut Node, namespace: &str) -> Result<()> {
     let Some(subjects) = node.as_map_mut().and_then(|map| map.get_mut("subjects")) else { return Ok(()) };
     if subjects.is_null() {
         return Ok(());

@@ -1,15 +1,15 @@
-//! The tree a resource is while it is being built: YAML nodes with the tag and style that decide what they become.
+//! The YAML tree of an object during a build.
 //!
-//! Fed by `parse`, changed by the transformers, read out by `json` and `emit`.
+//! Unlike a JSON value, a node keeps its tag and style, because they decide the type of a scalar after it is overwritten.
 
 use std::sync::Arc;
 
-use super::budget::weight;
+use super::budget::string_cost;
 
-/// What a scalar was resolved as when it was read or set; `None` means "decide when written".
+/// The type that a scalar got when it was parsed or set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Tag {
-    /// No tag: the text decides.
+    /// No tag. The type is inferred from the text when the scalar is written.
     None,
     /// A string.
     Str,
@@ -45,22 +45,22 @@ pub enum Style {
 pub struct Scalar {
     /// The text.
     pub value: Arc<str>,
-    /// What it is.
+    /// The type.
     pub tag: Tag,
     /// How it was written.
     pub style: Style,
-    /// Scalars with the same number other than 0 are one node in kustomize: a write to one is a write to all.
-    pub(super) share: u32,
+    /// Scalars with the same non-zero id are a single node in kustomize, so a write to one must change all of them.
+    pub(super) shared_id: u32,
 }
 
 impl Scalar {
-    /// Returns a plain scalar whose text decides what it is.
-    pub(super) fn bare(value: &str) -> Self {
-        Self { value: Arc::from(value), tag: Tag::None, style: Style::Plain, share: 0 }
+    /// Returns a plain scalar whose type is inferred from its text.
+    pub(super) fn untagged(value: &str) -> Self {
+        Self { value: Arc::from(value), tag: Tag::None, style: Style::Plain, shared_id: 0 }
     }
 
     pub(super) fn string(value: &str) -> Self {
-        Self { value: Arc::from(value), tag: Tag::Str, style: Style::Plain, share: 0 }
+        Self { value: Arc::from(value), tag: Tag::Str, style: Style::Plain, shared_id: 0 }
     }
 }
 
@@ -99,7 +99,6 @@ impl Map {
         self.entries.iter().find(|(name, _)| &*name.value == key).map(|(_, value)| value)
     }
 
-    /// Returns the value of `key` for change.
     pub(super) fn get_mut(&mut self, key: &str) -> Option<&mut Node> {
         self.entries.iter_mut().find(|(name, _)| &*name.value == key).map(|(_, value)| value)
     }
@@ -110,14 +109,13 @@ impl Map {
         Some(self.entries.remove(index).1)
     }
 
-    /// Adds a key at the end, without looking for it first.
+    /// Appends an entry without checking for a duplicate key.
     pub(super) fn push(&mut self, key: &str, value: Node) {
-        self.entries.push((Scalar::bare(key), value));
+        self.entries.push((Scalar::untagged(key), value));
     }
 }
 
 impl Node {
-    /// Returns an empty mapping.
     pub(super) fn empty_map() -> Self {
         Self::Map(Map::default())
     }
@@ -141,7 +139,6 @@ impl Node {
         if let Self::Map(map) = self { Some(map) } else { None }
     }
 
-    /// Returns the mapping for change.
     pub(super) fn as_map_mut(&mut self) -> Option<&mut Map> {
         if let Self::Map(map) = self { Some(map) } else { None }
     }
@@ -170,8 +167,8 @@ impl Node {
         }
     }
 
-    /// Returns the word for the node's kind.
-    pub(super) fn kind_word(&self) -> &'static str {
+    /// Describes the node's type for error messages.
+    pub(super) fn type_name(&self) -> &'static str {
         match self {
             Self::Scalar(_) => "a scalar",
             Self::Map(_) => "a mapping",
@@ -188,7 +185,7 @@ impl Node {
         }
     }
 
-    /// Returns how deep collections lie inside each other.
+    /// Returns the nesting depth, which is 0 for a scalar.
     pub(super) fn depth(&self) -> usize {
         match self {
             Self::Scalar(_) => 0,
@@ -197,12 +194,12 @@ impl Node {
         }
     }
 
-    /// Returns the number of nodes in the tree, keys too; a long text counts as several.
+    /// Returns the number of nodes in the tree, including keys. A long string counts as several.
     pub(super) fn size(&self) -> usize {
         match self {
-            Self::Scalar(scalar) => 1 + weight(&scalar.value),
+            Self::Scalar(scalar) => 1 + string_cost(&scalar.value),
             Self::Map(map) => {
-                1 + map.entries.iter().map(|(key, value)| 1 + weight(&key.value) + value.size()).sum::<usize>()
+                1 + map.entries.iter().map(|(key, value)| 1 + string_cost(&key.value) + value.size()).sum::<usize>()
             }
             Self::List(list) => 1 + list.items.iter().map(Self::size).sum::<usize>(),
         }

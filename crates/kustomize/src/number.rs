@@ -1,34 +1,37 @@
-//! Numbers as Go reads and writes them.
+//! Parses and formats numbers as Go does, so that the output matches kustomize's.
 
 use serde_json::Number;
 
-/// Reads an integer with the base its prefix names, as `strconv.ParseInt(s, 0, 64)` and then `ParseUint` do.
+/// Parses an integer with an optional base prefix, like `strconv.ParseInt(s, 0, 64)` with a fallback to `ParseUint`.
 pub(super) fn parse_int(text: &str) -> Option<i128> {
-    let body = text.strip_prefix(['+', '-']).unwrap_or(text);
-    let (digits, radix) = match body.as_bytes() {
-        [b'0', b'x' | b'X', ..] => (&body[2..], 16),
-        [b'0', b'b' | b'B', ..] => (&body[2..], 2),
-        [b'0', b'o' | b'O', ..] => (&body[2..], 8),
-        [b'0', _, ..] => (&body[1..], 8),
-        _ => (body, 10),
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    let (digits, radix) = match unsigned.as_bytes() {
+        [b'0', b'x' | b'X', ..] => (&unsigned[2..], 16),
+        [b'0', b'b' | b'B', ..] => (&unsigned[2..], 2),
+        [b'0', b'o' | b'O', ..] => (&unsigned[2..], 8),
+        [b'0', _, ..] => (&unsigned[1..], 8),
+        _ => (unsigned, 10),
     };
-    // Only a number without sign may pass i64.
-    let size = i128::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with(['+', '-']))?;
-    let value = if text.starts_with('-') { -size } else { size };
+    // Only a number without a sign may exceed the range of i64.
+    let magnitude = i128::from_str_radix(digits, radix).ok().filter(|_| !digits.starts_with(['+', '-']))?;
+    let value = if text.starts_with('-') { -magnitude } else { magnitude };
     let is_in_range =
-        if body.len() == text.len() { u64::try_from(value).is_ok() } else { i64::try_from(value).is_ok() };
+        if unsigned.len() == text.len() { u64::try_from(value).is_ok() } else { i64::try_from(value).is_ok() };
     is_in_range.then_some(value)
 }
 
-/// Returns a float as JSON that was written and read again: a whole number is an integer then. `None` for infinity.
-pub(super) fn of_float(value: f64) -> Option<Number> {
+/// Converts a float as a JSON round trip does: a whole number becomes an integer. Returns `None` unless it is finite.
+pub(super) fn from_float(value: f64) -> Option<Number> {
     let whole = json_float(value).parse().ok().filter(|_| value != 0.0 || value.is_sign_positive());
     whole.and_then(Number::from_i128).or_else(|| Number::from_f64(value))
 }
 
-/// Writes a number that was read from JSON; `float` writes one that is not whole.
-pub(super) fn written(number: &Number, float: fn(f64) -> String) -> String {
-    number.as_f64().filter(|_| number.is_f64()).map_or_else(|| number.to_string(), float)
+/// Formats a JSON number, using `format_float` if it is not an integer.
+pub(super) fn format_number(number: &Number, format_float: fn(f64) -> String) -> String {
+    match number.as_f64() {
+        Some(value) if number.is_f64() => format_float(value),
+        _ => number.to_string(),
+    }
 }
 
 /// Writes a float as Go's `encoding/json` does.
@@ -42,11 +45,11 @@ pub(super) fn shortest_float(value: f64) -> String {
     with_exponent(value, 1e-4..1e6)
 }
 
-/// Writes a float with an exponent if it is outside a range; the exponent has two digits at least.
-fn with_exponent(value: f64, plain: std::ops::Range<f64>) -> String {
+/// Formats a float. Outside `plain_range`, it gets an exponent of at least two digits.
+fn with_exponent(value: f64, plain_range: std::ops::Range<f64>) -> String {
     let text = format!("{value:e}");
     match text.split_once('e') {
-        Some((digits, exponent)) if value != 0.0 && !plain.contains(&value.abs()) => {
+        Some((digits, exponent)) if value != 0.0 && !plain_range.contains(&value.abs()) => {
             format!("{digits}e{:+03}", exponent.parse::<i32>().unwrap_or_default())
         }
         _ => value.to_string(),

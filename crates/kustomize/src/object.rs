@@ -1,22 +1,22 @@
-//! One object of a build: its tree, where it came from, and the notes kustomize keeps in its annotations.
+//! A Kubernetes object during a build, with access to its identity and metadata.
 //!
-//! The notes (earlier ids, prefixes, suffixes) live in the tree as real annotations while the build runs, because patches
-//! see and destroy them there; `strip_notes` takes them out. It never touches anything below `metadata` but `kind`.
+//! kustomize tracks state such as previous names in internal *build annotations*. They are real annotations here too,
+//! because patches can see and delete them. They are removed before the output is written.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::error::{Result, unsupported};
-use super::field_write::{self, lookup_or_create_map, set_text, text_node};
+use super::field_write::{self, lookup_or_create_map, set_text, string_node};
 use super::id::{Gvk, Id};
-use super::json::{self, Writing};
+use super::json::{self, RoundTrip};
 use super::node::{Map, Node, Scalar};
 
-/// The texts of a map, sorted by key.
-pub(super) type Texts = BTreeMap<Arc<str>, Arc<str>>;
+/// Labels, annotations or data, sorted by key.
+pub(super) type StringMap = BTreeMap<Arc<str>, Arc<str>>;
 
-/// The domain of the notes.
-const DOMAIN: &str = "internal.config.kubernetes.io/";
+/// The prefix of build annotations.
+const BUILD_PREFIX: &str = "internal.config.kubernetes.io/";
 /// Names before each change.
 const PREVIOUS_NAMES: &str = "internal.config.kubernetes.io/previousNames";
 /// Namespaces before each change.
@@ -27,19 +27,20 @@ const PREVIOUS_KINDS: &str = "internal.config.kubernetes.io/previousKinds";
 pub(super) const PREFIXES: &str = "internal.config.kubernetes.io/prefixes";
 /// Suffixes, innermost first.
 pub(super) const SUFFIXES: &str = "internal.config.kubernetes.io/suffixes";
-/// How a generator treats an object that is there.
+/// The `behavior` of the generator that created the object.
 pub(super) const BEHAVIOR: &str = "internal.config.kubernetes.io/generatorBehavior";
 /// Whether the name gets a hash suffix.
 pub(super) const NEEDS_HASH: &str = "internal.config.kubernetes.io/needsHashSuffix";
-/// What a note that switches something on says.
+/// The value of a build annotation that is a flag.
 pub(super) const ENABLED: &str = "enabled";
-/// The notes of a build in the domain, all that there are.
-const NOTES: &str = "previousNames previousNamespaces previousKinds prefixes suffixes allowNameChange allowKindChange refBy \
+/// All build annotations, without their prefix.
+const BUILD_ANNOTATIONS: &str = "previousNames previousNamespaces previousKinds prefixes suffixes allowNameChange allowKindChange refBy \
     generatorBehavior needsHashSuffix path index seqindent id annotations-migration-resource-id";
-/// Notes that have older names too.
-const OLD_NOTES: [&str; 3] = ["config.kubernetes.io/path", "config.kubernetes.io/index", "config.k8s.io/id"];
-/// What `buildMetadata` asks for, which goes as well.
-const METADATA: [&str; 2] = ["config.kubernetes.io/origin", "alpha.config.kubernetes.io/transformations"];
+/// The older names of some build annotations.
+const LEGACY_BUILD_ANNOTATIONS: [&str; 3] =
+    ["config.kubernetes.io/path", "config.kubernetes.io/index", "config.k8s.io/id"];
+/// The annotations of `buildMetadata`, which are also removed from the output.
+const BUILD_METADATA: [&str; 2] = ["config.kubernetes.io/origin", "alpha.config.kubernetes.io/transformations"];
 
 /// An object of a build.
 #[derive(Debug, Clone)]
@@ -48,22 +49,21 @@ pub struct Object {
     pub node: Node,
     /// The path of the file the object came from.
     pub origin: String,
-    /// Whether its text has a comment that may be a schema hint for merges.
-    pub(super) has_hint: bool,
+    /// Whether its file has a comment that kustomize may read as an inline schema for strategic merges.
+    pub(super) has_schema_comment: bool,
     /// The variables that refer to it.
     pub(super) variables: Vec<String>,
 }
 
 impl Object {
-    /// Returns an object without comments or variables.
     pub(super) fn new(node: Node, origin: String) -> Self {
-        Self { node, origin, has_hint: false, variables: Vec::new() }
+        Self { node, origin, has_schema_comment: false, variables: Vec::new() }
     }
 
-    /// Whether an annotation is one of the notes of a build.
-    pub(super) fn is_build_note(key: &str) -> bool {
-        let name = key.strip_prefix(DOMAIN);
-        OLD_NOTES.contains(&key) || name.is_some_and(|name| NOTES.split_whitespace().any(|note| note == name))
+    pub(super) fn is_build_annotation(key: &str) -> bool {
+        let name = key.strip_prefix(BUILD_PREFIX);
+        LEGACY_BUILD_ANNOTATIONS.contains(&key)
+            || name.is_some_and(|name| BUILD_ANNOTATIONS.split_whitespace().any(|known| known == name))
     }
 
     pub(super) fn set_name(&mut self, name: &str) -> Result<()> {
@@ -71,7 +71,7 @@ impl Object {
         Ok(())
     }
 
-    /// Sets the namespace, or removes it.
+    /// Sets the namespace. An empty string removes it.
     pub(super) fn set_namespace(&mut self, namespace: &str) -> Result<()> {
         if !namespace.is_empty() {
             set_text(lookup_or_create_map(&mut self.node, "metadata")?, "namespace", namespace);
@@ -83,7 +83,7 @@ impl Object {
 
     /// Returns the object as JSON, for readers outside the builder.
     pub fn to_json(&self) -> serde_json::Value {
-        json::of_node(&self.node, Writing::Block).unwrap_or_default()
+        json::from_node(&self.node, RoundTrip::Block).unwrap_or_default()
     }
 
     /// Returns the kind.
@@ -123,19 +123,19 @@ impl Object {
         Id { gvk, name: self.name().into(), namespace: self.namespace().into(), is_cluster_scoped }
     }
 
-    /// Returns the raw text of each entry of a map in `metadata`.
-    pub(super) fn texts(&self, field: &str) -> Texts {
+    /// Returns `labels` or `annotations`, with the raw text of each value.
+    pub(super) fn metadata_map(&self, field: &str) -> StringMap {
         let map = self.node.get("metadata").and_then(|node| node.get(field)).and_then(Node::as_map);
         let entry = |(key, value): &(Scalar, Node)| (Arc::clone(&key.value), Arc::from(value.text()));
         map.map(|map| map.entries.iter().map(entry).collect()).unwrap_or_default()
     }
 
     /// Replaces a map in `metadata`; every value becomes a string, and an empty set removes the field.
-    pub(super) fn set_texts(&mut self, field: &str, texts: &Texts) -> Result<()> {
+    pub(super) fn set_metadata_map(&mut self, field: &str, texts: &StringMap) -> Result<()> {
         let metadata = lookup_or_create_map(&mut self.node, "metadata")?;
         metadata.remove(field);
         if !texts.is_empty() {
-            metadata.push(field, text_map(texts));
+            metadata.push(field, string_map_node(texts));
         }
         Ok(())
     }
@@ -145,12 +145,12 @@ impl Object {
         self.node.get("metadata")?.get("annotations")?.get(key).map(Node::text)
     }
 
-    /// Returns the parts of an annotation that holds a list.
+    /// Returns the items of a comma-separated annotation.
     pub(super) fn annotation_list(&self, key: &str) -> Vec<&str> {
         self.annotation(key).map(|text| text.split(',').collect()).unwrap_or_default()
     }
 
-    /// Returns the identities the object had, oldest first, and the one it has.
+    /// Returns the previous ids, oldest first, followed by the current id.
     pub(super) fn all_ids(&self) -> Vec<Id> {
         let [names, namespaces, kinds] =
             [PREVIOUS_NAMES, PREVIOUS_NAMESPACES, PREVIOUS_KINDS].map(|key| self.annotation_list(key));
@@ -168,20 +168,20 @@ impl Object {
         self.all_ids().swap_remove(0)
     }
 
-    /// Notes the current identity as a previous one.
+    /// Records the current id before it changes.
     pub(super) fn store_previous_id(&mut self) -> Result<()> {
         let id = self.id();
         if [&*id.name, &*id.gvk.kind].iter().any(|part| part.is_empty() || part.contains(',')) {
-            // kustomize keeps them in lists with commas, which then differ in length.
+            // kustomize stores these in parallel comma-separated lists, which would get different lengths.
             return Err(unsupported("an object whose name or kind is empty or has a comma"));
         }
-        self.append_note(PREVIOUS_NAMES, &id.name)?;
-        self.append_note(PREVIOUS_NAMESPACES, id.effective_namespace())?;
-        self.append_note(PREVIOUS_KINDS, &id.gvk.kind)
+        self.append_to_annotation(PREVIOUS_NAMES, &id.name)?;
+        self.append_to_annotation(PREVIOUS_NAMESPACES, id.effective_namespace())?;
+        self.append_to_annotation(PREVIOUS_KINDS, &id.gvk.kind)
     }
 
-    /// Adds a value to an annotation that holds a list.
-    pub(super) fn append_note(&mut self, key: &str, value: &str) -> Result<()> {
+    /// Appends a value to a comma-separated annotation.
+    pub(super) fn append_to_annotation(&mut self, key: &str, value: &str) -> Result<()> {
         if value.is_empty() {
             return Ok(());
         }
@@ -189,23 +189,23 @@ impl Object {
         field_write::set_annotation(&mut self.node, key, &text)
     }
 
-    /// Returns the notes, to be put back after a patch.
-    pub(super) fn notes(&self) -> Texts {
-        let mut all = self.texts("annotations");
-        all.retain(|key, _| key.starts_with(DOMAIN) || OLD_NOTES.contains(&&**key));
-        all
+    /// Returns the build annotations, so that they can be restored after a patch.
+    pub(super) fn build_annotations(&self) -> StringMap {
+        let mut annotations = self.metadata_map("annotations");
+        annotations.retain(|key, _| key.starts_with(BUILD_PREFIX) || LEGACY_BUILD_ANNOTATIONS.contains(&&**key));
+        annotations
     }
 
-    /// Removes what the build noted, and gives annotations their final form.
-    pub(super) fn strip_notes(&mut self) -> Result<()> {
-        let mut annotations = self.texts("annotations");
-        annotations.retain(|key, _| !Self::is_build_note(key) && !METADATA.contains(&&**key));
-        self.set_texts("annotations", &annotations)
+    /// Removes the build annotations and converts the remaining values to strings.
+    pub(super) fn strip_build_annotations(&mut self) -> Result<()> {
+        let mut annotations = self.metadata_map("annotations");
+        annotations.retain(|key, _| !Self::is_build_annotation(key) && !BUILD_METADATA.contains(&&**key));
+        self.set_metadata_map("annotations", &annotations)
     }
 }
 
 /// Returns a mapping of strings.
-pub(super) fn text_map(texts: &Texts) -> Node {
-    let entries = texts.iter().map(|(key, value)| (Scalar::bare(key), text_node(value))).collect();
+pub(super) fn string_map_node(texts: &StringMap) -> Node {
+    let entries = texts.iter().map(|(key, value)| (Scalar::untagged(key), string_node(value))).collect();
     Node::Map(Map { entries, is_flow: false })
 }

@@ -1,19 +1,18 @@
-//! How to build: where files may be read from, how far a build goes, and the limits that a hostile repository meets
-//! instead of our memory.
+//! The options of a build, including the limits that keep a hostile repository from exhausting memory or time.
 
 use super::restrict::Restrictor;
 
-/// The most bytes of one file.
+/// The default size limit of one file, in bytes.
 pub const FILE_BYTES: usize = 32 << 20;
 
 /// How far a build goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Extent {
-    /// To the end.
+    /// A complete build.
     #[default]
     Whole,
-    /// The root's resources, generators and components only: none of its own transformers, no name references, no dropped objects,
-    /// in load order.
+    /// Only the root's resources, generators and components, in load order. The root's transformers do not run, name
+    /// references are not updated, and local configuration objects are not dropped.
     Accumulated,
     /// As `Accumulated`, with the root's own `patchesStrategicMerge` and `patches`.
     Patched,
@@ -45,7 +44,7 @@ pub struct Limits {
     pub nodes: usize,
     /// Objects in one build.
     pub objects: usize,
-    /// Bases and components inside each other.
+    /// Nesting depth of bases and components.
     pub includes: usize,
     /// Folders loaded in one build, each counted as often as it is loaded.
     pub folders: usize,

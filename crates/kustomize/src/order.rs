@@ -1,14 +1,14 @@
-//! The order of the output.
+//! Sorts the objects of the output.
 //!
-//! Kinds that others need come first, admission webhooks last, the rest by group, version and kind; then namespace and
-//! name.
+//! By default, kinds that others depend on come first and admission webhooks last. Ties are broken by group, version,
+//! kind, namespace and name. Empty parts sort last, through placeholders such as `~G`, as in kustomize.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::{Result, invalid};
 
 /// The field `sortOptions`.
@@ -38,50 +38,50 @@ impl SortOptions {
 }
 
 /// Kinds that come first by default.
-const FIRST: &str = "Namespace ResourceQuota StorageClass CustomResourceDefinition ServiceAccount PodSecurityPolicy Role \
+const FIRST_KINDS: &str = "Namespace ResourceQuota StorageClass CustomResourceDefinition ServiceAccount PodSecurityPolicy Role \
     ClusterRole RoleBinding ClusterRoleBinding ConfigMap Secret Endpoints Service LimitRange PriorityClass \
     PersistentVolume PersistentVolumeClaim Deployment StatefulSet CronJob PodDisruptionBudget";
 /// Kinds that come last by default.
-const LAST: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
+const LAST_KINDS: [&str; 2] = ["MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"];
 /// The ranks of the kinds listed above.
 static RANKS: LazyLock<HashMap<String, i64>> =
-    LazyLock::new(|| ranks(&FIRST.split_whitespace().collect::<Vec<_>>(), &LAST));
+    LazyLock::new(|| rank_kinds(&FIRST_KINDS.split_whitespace().collect::<Vec<_>>(), &LAST_KINDS));
 
-/// Sorts objects as the options say; without options the legacy order holds.
-pub(super) fn sort(collection: &mut Collection, options: Option<&SortOptions>) {
+/// Sorts the objects. Without options, this uses kustomize's `legacy` order.
+pub(super) fn sort(collection: &mut ObjectCollection, options: Option<&SortOptions>) {
     if options.is_some_and(|options| options.order == "fifo") {
         return;
     }
     let custom = options.and_then(|options| options.legacy_sort_options.as_ref());
-    let custom = custom.map(|order| ranks(&order.order_first, &order.order_last));
+    let custom = custom.map(|order| rank_kinds(&order.order_first, &order.order_last));
     let ranks = custom.as_ref().unwrap_or(&RANKS);
     collection.objects.sort_by_cached_key(|object| {
-        let name = format!("{}|{}", or(object.namespace(), "~X"), or(object.name(), "~N"));
-        (key(ranks, object.gvk().parts()), name)
+        let name = format!("{}|{}", or_placeholder(object.namespace(), "~X"), or_placeholder(object.name(), "~N"));
+        (sort_key(ranks, object.gvk().parts()), name)
     });
 }
 
-/// Returns what orders kinds by default, given group, version and kind.
-pub(super) fn default_key(kinds: [&str; 3]) -> (i64, String) {
-    key(&RANKS, kinds)
+/// Returns the sort key of a group, version and kind in the default order.
+pub(super) fn default_sort_key(gvk: [&str; 3]) -> (i64, String) {
+    sort_key(&RANKS, gvk)
 }
 
 /// The rank of each listed kind: negative for the first ones, positive for the last ones.
-fn ranks<T: AsRef<str>>(first: &[T], last: &[T]) -> HashMap<String, i64> {
-    let first = first.iter().rev().zip((1..).map(|place: i64| -place));
+fn rank_kinds<T: AsRef<str>>(first: &[T], last: &[T]) -> HashMap<String, i64> {
+    let first = first.iter().rev().zip((1..).map(|position: i64| -position));
     let all = first.chain(last.iter().zip(1..));
     all.map(|(kind, rank)| (kind.as_ref().to_owned(), rank)).collect()
 }
 
-/// The rank of a kind and the text by which kinds of one rank are compared.
-fn key(ranks: &HashMap<String, i64>, [group, version, kind]: [&str; 3]) -> (i64, String) {
+/// Returns the rank of a kind, and a string that orders kinds of equal rank.
+fn sort_key(ranks: &HashMap<String, i64>, gvk: [&str; 3]) -> (i64, String) {
+    let [group, version, kind] = gvk;
     let rank = ranks.get(kind).copied().unwrap_or(0);
     // The core Namespace comes before namespaces of other groups.
     let core = if rank != 0 && kind == "Namespace" { " " } else { "~G" };
-    (rank, format!("{}_{}_{}", or(group, core), or(version, "~V"), or(kind, "~K")))
+    (rank, format!("{}_{}_{}", or_placeholder(group, core), or_placeholder(version, "~V"), or_placeholder(kind, "~K")))
 }
 
-/// `text`, or what stands for nothing.
-fn or<'a>(text: &'a str, nothing: &'a str) -> &'a str {
-    if text.is_empty() { nothing } else { text }
+fn or_placeholder<'a>(text: &'a str, placeholder: &'a str) -> &'a str {
+    if text.is_empty() { placeholder } else { text }
 }

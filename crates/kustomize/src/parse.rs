@@ -1,38 +1,38 @@
-//! One YAML document from text to nodes, by way of saphyr-parser events.
+//! Parses one YAML document into nodes. It uses saphyr, and corrects or refuses the cases in which go-yaml differs.
 //!
-//! Aliases are copied out and merge keys expanded while the tree grows, so nothing later knows of them. Nesting costs no
-//! Rust stack, and depth and alias growth are bounded.
+//! Aliases and merge keys are expanded during parsing. The parser is not recursive, and it limits both the nesting
+//! depth and the growth through aliases.
 
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
 
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, Tag as YamlTag};
 
-use super::budget::{Budget, weight};
+use super::budget::{NodeBudget, string_cost};
 use super::error::{Result, invalid, over_limit, unsupported};
 use super::merge_key;
 use super::node::{List, Map, Node, Scalar, Style, Tag};
 use super::resolve::{Dialect, resolve};
 
-/// How many texts in quotes are indented before a document is read, which costs one more reading each.
-const INDENTED: usize = 16;
+/// The maximum number of quoted strings that [`indent_quoted`] fixes in a document. Each costs another parse.
+const MAX_REINDENTED: usize = 16;
 
-/// A collection that is still open.
-struct Open {
+/// A collection whose end has not been parsed yet.
+struct OpenCollection {
     node: Node,
     /// The key of a mapping that waits for its value.
     key: Option<Scalar>,
     anchor: usize,
 }
 
-/// The state of one document.
-struct Builder<'a> {
-    /// Which go-yaml reads this text.
+/// Builds the tree of one document from parser events.
+struct TreeBuilder<'a> {
+    /// The version of go-yaml to imitate.
     dialect: Dialect,
     is_strict: bool,
-    budget: &'a Budget<'a>,
+    budget: &'a NodeBudget<'a>,
     /// Open collections, outermost first.
-    open: Vec<Open>,
+    open: Vec<OpenCollection>,
     /// Finished nodes by anchor id.
     anchors: HashMap<usize, Node>,
     /// Nodes copied for aliases so far.
@@ -41,53 +41,60 @@ struct Builder<'a> {
     root: Option<Node>,
 }
 
-/// Returns the first document of `text`, `None` when there is none. No key may be there twice if `is_strict`.
-pub(super) fn document(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> Result<Option<Node>> {
+/// Returns the first document of `text`, if any. A duplicate key is an error if `is_strict`.
+pub(super) fn document(text: &str, dialect: Dialect, is_strict: bool, budget: &NodeBudget<'_>) -> Result<Option<Node>> {
     let mut text = Cow::Borrowed(text);
-    let mut indented = None;
-    for _ in 0..=INDENTED {
-        let error = match read(&text, dialect, is_strict, budget)? {
+    let mut last_fixed = None;
+    for _ in 0..=MAX_REINDENTED {
+        let error = match try_parse(&text, dialect, is_strict, budget)? {
             Ok(document) => return Ok(document),
             Err(error) => error,
         };
-        let at = error.marker().index();
-        let better = if indented < Some(at) { indent_quoted(&text, at) } else { None };
-        let better = better.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
-        (text, indented) = (Cow::Owned(better), Some(at));
+        let index = error.marker().index();
+        let reindented = if last_fixed < Some(index) { indent_quoted(&text, index) } else { None };
+        let reindented = reindented.ok_or_else(|| unsupported(format!("YAML that does not parse: {error}")))?;
+        text = Cow::Owned(reindented);
+        last_fixed = Some(index);
     }
-    Err(unsupported(format!("more than {INDENTED} texts in quotes that go on further left than they begin")))
+    Err(unsupported(format!("more than {MAX_REINDENTED} texts in quotes that go on further left than they begin")))
 }
 
-/// Indents the lines of the text in quotes that begins at a letter; `None` if none does, or if it has one line. The parser wants
-/// them indented, go-yaml does not, and the text is the same.
-fn indent_quoted(text: &str, at: usize) -> Option<String> {
-    let (start, _) = text.char_indices().nth(at)?;
-    let quote = text[start..].chars().next().filter(|letter| matches!(letter, '"' | '\''))?;
-    let column = text[..start].chars().rev().take_while(|letter| *letter != '\n').count();
+/// Indents the continuation lines of the quoted string at character `index`. Returns `None` if there are none.
+///
+/// saphyr requires this indentation and go-yaml does not. It does not change the string's value.
+fn indent_quoted(text: &str, index: usize) -> Option<String> {
+    let (start, _) = text.char_indices().nth(index)?;
+    let quote = text[start..].chars().next().filter(|character| matches!(character, '"' | '\''))?;
+    let column = text[..start].chars().rev().take_while(|character| *character != '\n').count();
     let mut out = text[..=start].to_owned();
     let mut is_escaped = false;
     let mut rest = text[start + 1..].chars();
-    for letter in rest.by_ref() {
-        out.push(letter);
-        if letter == '\n' {
+    for character in rest.by_ref() {
+        out.push(character);
+        if character == '\n' {
             out.extend(std::iter::repeat_n(' ', column + 1));
         }
-        if letter == quote && !is_escaped {
+        if character == quote && !is_escaped {
             break;
         }
-        is_escaped = quote == '"' && letter == '\\' && !is_escaped;
+        is_escaped = quote == '"' && character == '\\' && !is_escaped;
     }
     out.push_str(rest.as_str());
     (out.len() > text.len()).then_some(out)
 }
 
-/// Returns the first document, or why the parser does not take the text.
-fn read(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> Result<Result<Option<Node>, ScanError>> {
+/// Parses the first document. The inner error is a syntax error, which the caller may be able to fix.
+fn try_parse(
+    text: &str,
+    dialect: Dialect,
+    is_strict: bool,
+    budget: &NodeBudget<'_>,
+) -> Result<Result<Option<Node>, ScanError>> {
     let open = Vec::new();
     let anchors = HashMap::new();
-    let mut builder = Builder { dialect, is_strict, budget, open, anchors, copied: 0, root: None };
+    let mut builder = TreeBuilder { dialect, is_strict, budget, open, anchors, copied: 0, root: None };
     let mut parser = Parser::new_from_str(text);
-    let letters: Vec<char> = text.chars().collect();
+    let chars: Vec<char> = text.chars().collect();
     while let Some(event) = parser.next_event() {
         let (event, span) = match event {
             Ok(event) => event,
@@ -98,30 +105,30 @@ fn read(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> R
         match event {
             Event::DocumentEnd | Event::StreamEnd => break,
             Event::Scalar(mut value, style, anchor, tag) => {
-                if builder.wants_key() && span.start.line() != span.end.line() {
+                if builder.expects_key() && span.start.line() != span.end.line() {
                     return Err(unsupported("a mapping key of several lines"));
                 }
-                if builder.wants_key() && builder.is_flow() && ends_line(&letters[end..]) {
+                if builder.expects_key() && builder.is_flow() && ends_line(&chars[end..]) {
                     return Err(unsupported("a key in brackets whose colon is not on its line"));
                 }
-                // A block scalar that ends with the text and without a line break has none in go-yaml; the parser adds one.
+                // saphyr adds a line break to a block scalar at the end of a file that lacks one. go-yaml does not.
                 let is_block = matches!(style, ScalarStyle::Literal | ScalarStyle::Folded);
-                if is_block && end >= letters.len() && !text.ends_with('\n') {
+                if is_block && end >= chars.len() && !text.ends_with('\n') {
                     value = value.strip_suffix('\n').unwrap_or(&value).to_owned().into();
                 }
-                budget.take(1 + weight(&value))?;
-                let scalar = builder.scalar(&value, style, tag)?;
-                builder.place(Node::Scalar(scalar), anchor)?;
+                budget.take(1 + string_cost(&value))?;
+                let scalar = builder.build_scalar(&value, style, tag)?;
+                builder.attach(Node::Scalar(scalar), anchor)?;
             }
-            Event::Alias(anchor) => builder.alias(anchor)?,
+            Event::Alias(anchor) => builder.expand_alias(anchor)?,
             Event::MappingStart(anchor, tag) => {
                 check_tag(tag, "map")?;
-                let is_flow = is_bracket(&letters[start..end]);
+                let is_flow = is_bracket(&chars[start..end]);
                 builder.enter(Node::Map(Map { entries: Vec::new(), is_flow }), anchor)?;
             }
             Event::SequenceStart(anchor, tag) => {
                 check_tag(tag, "seq")?;
-                let is_flow = is_bracket(&letters[start..end]);
+                let is_flow = is_bracket(&chars[start..end]);
                 builder.enter(Node::List(List { items: Vec::new(), is_flow }), anchor)?;
             }
             Event::MappingEnd | Event::SequenceEnd => builder.leave()?,
@@ -131,40 +138,43 @@ fn read(text: &str, dialect: Dialect, is_strict: bool, budget: &Budget<'_>) -> R
     Ok(Ok(builder.root))
 }
 
-/// Whether the text a collection starts with, anchor and tag left aside, is a bracket.
-fn is_bracket(letters: &[char]) -> bool {
-    let text: String = letters.iter().collect();
+/// Whether a collection starts with a bracket, after any anchor and tag.
+fn is_bracket(chars: &[char]) -> bool {
+    let text: String = chars.iter().collect();
     let first = text.split_whitespace().find(|word| !word.starts_with(['&', '!']));
     first.is_some_and(|word| word.starts_with(['[', '{']))
 }
 
-/// Whether nothing stands between a place and the end of its line.
-fn ends_line(letters: &[char]) -> bool {
-    letters.iter().find(|letter| !matches!(letter, ' ' | '\t')).is_none_or(|letter| matches!(letter, '\n' | '#'))
+/// Whether the rest of the current line is blank or a comment.
+fn ends_line(chars: &[char]) -> bool {
+    chars
+        .iter()
+        .find(|character| !matches!(character, ' ' | '\t'))
+        .is_none_or(|character| matches!(character, '\n' | '#'))
 }
 
-impl Builder<'_> {
+impl TreeBuilder<'_> {
     /// Whether the next node is a key.
-    fn wants_key(&self) -> bool {
-        matches!(self.open.last(), Some(Open { node: Node::Map(_), key: None, .. }))
+    fn expects_key(&self) -> bool {
+        matches!(self.open.last(), Some(OpenCollection { node: Node::Map(_), key: None, .. }))
     }
 
-    /// Whether the next node stands in brackets.
+    /// Whether the next node is inside a flow collection.
     fn is_flow(&self) -> bool {
         self.open.last().is_some_and(|open| open.node.is_flow())
     }
 
     fn enter(&mut self, node: Node, anchor: usize) -> Result<()> {
         self.check_depth(1)?;
-        if self.wants_key() {
+        if self.expects_key() {
             return Err(unsupported("a mapping key that is not a scalar"));
         }
-        self.open.push(Open { node, key: None, anchor });
+        self.open.push(OpenCollection { node, key: None, anchor });
         self.budget.take(1)
     }
 
     fn leave(&mut self) -> Result<()> {
-        let Some(Open { mut node, anchor, .. }) = self.open.pop() else { return Ok(()) };
+        let Some(OpenCollection { mut node, anchor, .. }) = self.open.pop() else { return Ok(()) };
         if let Node::Map(map) = node {
             let map = merge_key::expand(map, self.dialect)?;
             if self.is_strict {
@@ -172,11 +182,11 @@ impl Builder<'_> {
             }
             node = Node::Map(map);
         }
-        self.place(node, anchor)
+        self.attach(node, anchor)
     }
 
-    /// Puts a finished node where it belongs.
-    fn place(&mut self, node: Node, anchor: usize) -> Result<()> {
+    /// Adds a finished node to its parent, or makes it the root. An `anchor` of 0 means none.
+    fn attach(&mut self, node: Node, anchor: usize) -> Result<()> {
         if anchor != 0 {
             self.count_copy(node.size())?;
             self.anchors.insert(anchor, node.clone());
@@ -198,17 +208,17 @@ impl Builder<'_> {
     }
 
     /// Copies an anchored node.
-    fn alias(&mut self, anchor: usize) -> Result<()> {
+    fn expand_alias(&mut self, anchor: usize) -> Result<()> {
         let node = self.anchors.get(&anchor).ok_or_else(|| invalid("an anchor contains itself"))?.clone();
         self.count_copy(node.size())?;
         self.check_depth(node.depth())?;
-        self.place(node, 0)
+        self.attach(node, 0)
     }
 
-    /// Refuses so many more levels if that is too deep.
-    fn check_depth(&self, more: usize) -> Result<()> {
+    /// Fails if `extra_levels` more levels of nesting would exceed the limit.
+    fn check_depth(&self, extra_levels: usize) -> Result<()> {
         let limit = self.budget.limits.depth;
-        if self.open.len() + more > limit { Err(over_limit(format!("{limit} nested levels"))) } else { Ok(()) }
+        if self.open.len() + extra_levels > limit { Err(over_limit(format!("{limit} nested levels"))) } else { Ok(()) }
     }
 
     /// Counts nodes made by anchors and aliases.
@@ -220,8 +230,8 @@ impl Builder<'_> {
         self.budget.take(nodes)
     }
 
-    fn scalar(&self, value: &str, style: ScalarStyle, tag: Option<Cow<'_, YamlTag>>) -> Result<Scalar> {
-        // The parser and go-yaml disagree about what a lone colon in brackets ends.
+    fn build_scalar(&self, value: &str, style: ScalarStyle, tag: Option<Cow<'_, YamlTag>>) -> Result<Scalar> {
+        // saphyr and go-yaml read a lone colon in a flow collection differently.
         if self.is_flow() && style == ScalarStyle::Plain && (value.is_empty() || value.starts_with(':')) {
             return Err(unsupported("nothing, or a leading colon, inside brackets"));
         }
@@ -238,11 +248,11 @@ impl Builder<'_> {
             "<<" => Tag::Merge,
             value => resolve(value, self.dialect).tag(),
         };
-        Ok(Scalar { value: value.into(), tag, style, share: 0 })
+        Ok(Scalar { value: value.into(), tag, style, shared_id: 0 })
     }
 }
 
-/// Refuses tags other than the one a node has anyway, and `!!str`.
+/// Refuses any explicit tag other than `!!name`.
 fn check_tag(tag: Option<Cow<'_, YamlTag>>, name: &str) -> Result<()> {
     let is_known = |tag: &YamlTag| ["tag:yaml.org,2002:", "!!"].contains(&tag.handle.as_str()) && tag.suffix == name;
     match tag {
@@ -251,7 +261,7 @@ fn check_tag(tag: Option<Cow<'_, YamlTag>>, name: &str) -> Result<()> {
     }
 }
 
-/// Refuses duplicate keys: kustomize fails on most of them, and drops some in silence.
+/// Refuses duplicate keys. kustomize fails on most of them, but silently drops some.
 fn check_duplicates(map: &Map) -> Result<()> {
     let mut seen = HashSet::with_capacity(map.entries.len());
     match map.entries.iter().find(|(key, _)| !seen.insert(&*key.value)) {
@@ -265,25 +275,25 @@ mod tests {
     use super::super::options::Limits;
     use super::*;
 
-    /// The styles of the collections in a text, in order of their ends.
-    fn flows(node: &Node, out: &mut Vec<bool>) {
+    /// Collects `is_flow` of each collection, children first.
+    fn collect_flow_flags(node: &Node, out: &mut Vec<bool>) {
         match node {
             Node::Scalar(_) => {}
             Node::Map(map) => {
-                map.entries.iter().for_each(|(_, value)| flows(value, out));
+                map.entries.iter().for_each(|(_, value)| collect_flow_flags(value, out));
                 out.push(map.is_flow);
             }
             Node::List(list) => {
-                list.items.iter().for_each(|item| flows(item, out));
+                list.items.iter().for_each(|item| collect_flow_flags(item, out));
                 out.push(list.is_flow);
             }
         }
     }
 
     #[test]
-    fn refuses_keys_in_brackets_without_their_colon() {
+    fn refuses_a_flow_key_whose_colon_is_on_another_line() {
         let limits = Limits::default();
-        let read = |text| document(text, Dialect::V3, true, &Budget::new(&limits)).map(|_| ());
+        let read = |text| document(text, Dialect::V3, true, &NodeBudget::new(&limits)).map(|_| ());
         let refused = Err(unsupported("a key in brackets whose colon is not on its line"));
         assert_eq!(read("a: {b\n : 1}"), refused);
         assert_eq!(read("a: {\"b\" # x\n : 1}"), refused);
@@ -291,17 +301,17 @@ mod tests {
     }
 
     #[test]
-    fn tells_brackets_from_blocks() {
-        for (text, want) in [
+    fn detects_flow_and_block_style() {
+        for (text, expected) in [
             ("a:\n- []\n- b: {c: 1}\n", &[true, true, false, false, false][..]),
             ("- &x [1]\n- é: !!seq [ 2 ]\n", &[true, true, false, false]),
             ("{a: [1]}\n", &[true, true]),
             ("a: &b\n  c: 1\n", &[false, false]),
         ] {
-            let node = document(text, Dialect::V3, true, &Budget::new(&Limits::default())).unwrap().unwrap();
-            let mut have = Vec::new();
-            flows(&node, &mut have);
-            assert_eq!(have, want, "{text}");
+            let node = document(text, Dialect::V3, true, &NodeBudget::new(&Limits::default())).unwrap().unwrap();
+            let mut actual = Vec::new();
+            collect_flow_flags(&node, &mut actual);
+            assert_eq!(actual, expected, "{text}");
         }
     }
 }

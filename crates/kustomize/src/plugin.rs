@@ -1,37 +1,37 @@
-//! Generators and transformers written as objects (`generators`, `transformers`), for the kinds that kustomize has built in.
+//! Runs the built-in plugins, such as `PatchTransformer`, that a kustomization lists in `generators` or `transformers`.
 //!
-//! Each is turned into a kustomization with the field that says the same, and runs as that. Other kinds are programs, which
-//! this builder does not start.
+//! Each plugin is converted into the equivalent kustomization field. Other plugins are external programs, which this
+//! builder does not run.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::accumulate::{Accumulated, Accumulator, Target};
-use super::collection::Collection;
-use super::configuration::Configuration;
+use super::accumulate::{Accumulated, Accumulator, BuildTarget};
+use super::collection::ObjectCollection;
+use super::configuration::TransformerConfig;
 use super::decode::decode_lenient;
 use super::error::{Result, invalid, unsupported};
 use super::field_spec::FieldSpec;
 use super::generator::Generator;
-use super::image::Image;
-use super::json::{self, Writing};
-use super::kustomization::Kustomization;
+use super::image::ImageEntry;
+use super::json::{self, RoundTrip};
+use super::kustomization::KustomizationFile;
 use super::object::Object;
-use super::patch::{Patch, objects};
+use super::patch::{PatchEntry, into_objects};
 use super::replacement::Replacement;
 use super::replica::Replica;
 
 /// The fields of all transformers; kustomize ignores those that a kind does not have.
 #[derive(Debug, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Fields {
+struct TransformerFields {
     prefix: String,
     suffix: String,
     labels: BTreeMap<String, String>,
     annotations: BTreeMap<String, String>,
-    image_tag: Image,
+    image_tag: ImageEntry,
     replica: Replica,
     replacements: Vec<Replacement>,
     paths: Vec<String>,
@@ -40,116 +40,125 @@ struct Fields {
 }
 
 impl Accumulator<'_> {
-    /// Returns the objects that entries name or hold: those in the entries first.
-    fn plugins(&self, target: &Target, entries: &[String]) -> Result<Vec<Object>> {
+    /// Loads the configuration objects of plugins. Inline entries come before those from files and folders.
+    fn load_plugins(&self, target: &BuildTarget, entries: &[String]) -> Result<Vec<Object>> {
         let mut found = Accumulated::default();
         let mut paths = Vec::new();
         for entry in entries {
-            match self.inline_trees(entry)? {
-                Some(trees) => found.collection.append(objects(trees, &target.file), self.options.limits.objects)?,
+            match self.parse_inline(entry)? {
+                Some(resources) => {
+                    found.collection.append(into_objects(resources, &target.file), self.options.limits.objects)?
+                }
                 None => paths.push(entry),
             }
         }
         for path in paths {
-            self.resource(target, path, &mut found)?;
+            self.add_resource(target, path, &mut found)?;
         }
-        let odd = found.collection.objects.iter().find(|object| object.api_version() != "builtin");
-        match odd {
-            Some(object) => Err(unsupported(format!("the plugin `{}`", object.kind())).at(&object.origin)),
+        let external = found.collection.objects.iter().find(|object| object.api_version() != "builtin");
+        match external {
+            Some(object) => Err(unsupported(format!("the plugin `{}`", object.kind())).in_file(&object.origin)),
             None => Ok(found.collection.objects),
         }
     }
 
-    /// Runs the generators of a kustomization that are objects.
-    pub(super) fn generate_by_objects(&self, target: &Target, collection: &mut Collection) -> Result<()> {
-        for plugin in self.plugins(target, &target.kustomization.generators)? {
-            let (kind, generator) = generator(&plugin).map_err(|error| error.at(&plugin.origin))?;
+    pub(super) fn run_generator_plugins(&self, target: &BuildTarget, collection: &mut ObjectCollection) -> Result<()> {
+        for plugin in self.load_plugins(target, &target.kustomization.generators)? {
+            let (kind, generator) = convert_generator(&plugin).map_err(|error| error.in_file(&plugin.origin))?;
             self.generate(target, kind, &generator, collection)?;
         }
         Ok(())
     }
 
-    /// Runs the transformers of a kustomization that are objects.
-    pub(super) fn transform_by_objects(&self, target: &Target, collection: &mut Collection) -> Result<()> {
-        for plugin in self.plugins(target, &target.kustomization.transformers)? {
-            let transformed = transformer(&plugin).and_then(|(kustomization, configuration)| {
+    pub(super) fn run_transformer_plugins(
+        &self,
+        target: &BuildTarget,
+        collection: &mut ObjectCollection,
+    ) -> Result<()> {
+        for plugin in self.load_plugins(target, &target.kustomization.transformers)? {
+            let transformed = convert_transformer(&plugin).and_then(|(kustomization, configuration)| {
                 let file = plugin.origin.clone();
                 let kustomization = Arc::new(kustomization);
-                let target = Target { file, kustomization, ..target.clone() };
+                let target = BuildTarget { file, kustomization, ..target.clone() };
                 self.transform(&target, collection, &configuration)
             });
-            transformed.map_err(|error| error.at(&plugin.origin))?;
+            transformed.map_err(|error| error.in_file(&plugin.origin))?;
         }
         Ok(())
     }
 }
 
-/// Returns the data of a plugin without the fields that every object has.
-fn data_of(plugin: &Object) -> Result<serde_json::Value> {
-    let mut data = json::of_node(&plugin.node, Writing::Block)?;
+/// Returns the settings of a plugin, without `apiVersion`, `kind` and `metadata`.
+fn read_settings(plugin: &Object) -> Result<serde_json::Value> {
+    let mut data = json::from_node(&plugin.node, RoundTrip::Block)?;
     if let Some(fields) = data.as_object_mut() {
         fields.retain(|name, _| !matches!(name.as_str(), "apiVersion" | "kind" | "metadata"));
     }
     Ok(data)
 }
 
-/// Returns what a transformer does as a kustomization, and the fields it writes to.
-fn transformer(plugin: &Object) -> Result<(Kustomization, Configuration)> {
-    let mut data = data_of(plugin)?;
-    let mut made = Kustomization::default();
-    let mut configuration = Configuration::default();
+/// Converts a transformer into an equivalent kustomization, and a configuration with its field specs.
+fn convert_transformer(plugin: &Object) -> Result<(KustomizationFile, TransformerConfig)> {
+    let mut data = read_settings(plugin)?;
+    let mut kustomization = KustomizationFile::default();
+    let mut configuration = TransformerConfig::default();
     if let kind @ ("PatchTransformer" | "PatchJson6902Transformer") = plugin.kind() {
-        // The patch has another name in the second one.
+        // `PatchJson6902Transformer` calls its inline patch `jsonOp`.
         if let Some(text) = data.as_object_mut().and_then(|fields| fields.remove("jsonOp")) {
             data["patch"] = text;
         }
-        let patch: Patch = decode_lenient(&data, "")?;
+        let patch: PatchEntry = decode_lenient(&data, "")?;
         patch.check()?;
-        if kind == "PatchTransformer" { &mut made.patches } else { &mut made.patches_json6902 }.push(patch);
-        return Ok((made, configuration));
+        if kind == "PatchTransformer" {
+            kustomization.patches.push(patch);
+        } else {
+            kustomization.patches_json6902.push(patch);
+        }
+        return Ok((kustomization, configuration));
     }
-    let fields: Fields = decode_lenient(&data, "")?;
+    let fields: TransformerFields = decode_lenient(&data, "")?;
     match plugin.kind() {
         "PatchStrategicMergeTransformer" => {
-            made.patches_strategic_merge = fields.paths;
-            made.patches_strategic_merge.extend(Some(fields.patches).filter(|text| !text.is_empty()));
-            if made.patches_strategic_merge.is_empty() {
+            kustomization.patches_strategic_merge = fields.paths;
+            kustomization.patches_strategic_merge.extend(Some(fields.patches).filter(|text| !text.is_empty()));
+            if kustomization.patches_strategic_merge.is_empty() {
                 return Err(invalid("it holds neither `paths` nor `patches`"));
             }
         }
-        "ReplacementTransformer" => made.replacements = fields.replacements,
-        "LabelTransformer" => made.common_labels = fields.labels,
-        "AnnotationsTransformer" => made.common_annotations = fields.annotations,
-        "NamespaceTransformer" => plugin.namespace().clone_into(&mut made.namespace),
-        "ImageTagTransformer" => made.images.push(fields.image_tag),
-        "ReplicaCountTransformer" => made.replicas.push(fields.replica),
+        "ReplacementTransformer" => kustomization.replacements = fields.replacements,
+        "LabelTransformer" => kustomization.common_labels = fields.labels,
+        "AnnotationsTransformer" => kustomization.common_annotations = fields.annotations,
+        "NamespaceTransformer" => plugin.namespace().clone_into(&mut kustomization.namespace),
+        "ImageTagTransformer" => kustomization.images.push(fields.image_tag),
+        "ReplicaCountTransformer" => kustomization.replicas.push(fields.replica),
         kind @ ("PrefixTransformer" | "SuffixTransformer" | "PrefixSuffixTransformer") => {
             if fields.field_specs.is_none() {
                 return Err(invalid("it has no `fieldSpecs`"));
             }
-            made.name_prefix = if kind.starts_with("Prefix") { fields.prefix } else { String::new() };
-            made.name_suffix = if kind.contains("Suffix") { fields.suffix } else { String::new() };
+            kustomization.name_prefix = if kind.starts_with("Prefix") { fields.prefix } else { String::new() };
+            kustomization.name_suffix = if kind.contains("Suffix") { fields.suffix } else { String::new() };
         }
         other => return Err(unsupported(format!("the transformer `{other}`"))),
     }
     let specs = fields.field_specs.unwrap_or_default();
     specs.iter().try_for_each(FieldSpec::check)?;
-    configuration.lists().into_iter().for_each(|list| list.clone_from(&specs));
-    Ok((made, configuration))
+    configuration.spec_lists_mut().into_iter().for_each(|list| list.clone_from(&specs));
+    Ok((kustomization, configuration))
 }
 
-/// Reads a generator and the kind it makes.
-fn generator(plugin: &Object) -> Result<(&'static str, Generator)> {
+/// Returns the kind that a generator plugin creates, and its settings.
+fn convert_generator(plugin: &Object) -> Result<(&'static str, Generator)> {
     let kind = match plugin.kind() {
         "ConfigMapGenerator" => "ConfigMap",
         "SecretGenerator" => "Secret",
         other => return Err(unsupported(format!("the generator `{other}`"))),
     };
-    let mut generator: Generator = decode_lenient(&data_of(plugin)?, "")?;
-    for (own, other) in [(&mut generator.name, plugin.name()), (&mut generator.namespace, plugin.namespace())] {
-        if own.is_empty() {
-            other.clone_into(own);
-        }
+    let mut generator: Generator = decode_lenient(&read_settings(plugin)?, "")?;
+    if generator.name.is_empty() {
+        plugin.name().clone_into(&mut generator.name);
+    }
+    if generator.namespace.is_empty() {
+        plugin.namespace().clone_into(&mut generator.namespace);
     }
     Ok((kind, generator))
 }

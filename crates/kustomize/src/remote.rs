@@ -1,11 +1,11 @@
-//! Tells remote bases from paths, for the builder and for the survey of what a build reads.
+//! Detects whether an entry of a kustomization is a remote base or a local path.
 
-/// Returns whether kustomize would fetch an entry that names nothing in the tree: a URL, or one of git's short forms.
+/// Returns whether an entry is a URL or a Git shorthand, which kustomize fetches if no such local path exists.
 pub fn is_remote(entry: &str) -> bool {
     if entry.contains(|c: char| c.is_whitespace() || c == '{') {
         return false;
     }
-    outranks_folders(entry)
+    is_always_remote(entry)
         || entry.contains("://")
         || entry.contains("?ref=")
         || entry.contains("?version=")
@@ -16,15 +16,15 @@ pub fn is_remote(entry: &str) -> bool {
         || entry.trim_start_matches('/').contains("//")
 }
 
-/// Whether kustomize fetches an entry even where a folder of that name is in the tree.
-pub(super) fn outranks_folders(path: &str) -> bool {
+/// Whether kustomize fetches an entry even if a local folder of that name exists.
+pub(super) fn is_always_remote(path: &str) -> bool {
     let lower = path.to_ascii_lowercase();
     let lower = lower.strip_prefix("git::").unwrap_or(&lower);
     let has_scheme = ["ssh://", "https://", "http://", "file://"].iter().any(|scheme| lower.starts_with(scheme));
     let user = lower.split('@').next().unwrap_or("");
     let has_user = user.len() < lower.len()
-        && user.starts_with(|letter: char| letter.is_ascii_alphabetic())
-        && user.chars().all(|letter| letter.is_ascii_alphanumeric() || letter == '-');
+        && user.starts_with(|character: char| character.is_ascii_alphabetic())
+        && user.chars().all(|character| character.is_ascii_alphanumeric() || character == '-');
     is_url(path) || has_scheme || has_user || lower.starts_with("github.com/") || lower.starts_with("github.com:")
 }
 

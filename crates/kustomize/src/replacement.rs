@@ -1,29 +1,28 @@
-//! Replacements: a value from one field of one object into fields of others.
+//! The transformer for `replacements`, which copies a field of one object into fields of other objects.
 //!
-//! Last of the fixed transformers. The source is read again for each write, as kustomize holds the node and not its value.
+//! The source is read again for each write, because kustomize holds a pointer to it and an earlier write may change it.
 
 use std::sync::Arc;
 
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::budget::Budget;
-use super::collection::Collection;
+use super::budget::NodeBudget;
+use super::collection::ObjectCollection;
 use super::decode::decode_lenient;
 use super::error::{BuildError, Result, invalid, over_limit, unsupported};
-use super::field_match::matches;
-use super::field_path::{Address, at, at_mut, lookup, split};
-use super::field_write::Touched;
+use super::field_match::find_matches;
+use super::field_path::{NodeAddress, lookup, node_at, node_at_mut, split};
+use super::field_write::SharedWrites;
 use super::id::Id;
-use super::json::{self, Writing, kind_word};
+use super::json::{self, RoundTrip, type_name};
 use super::node::{List, Node, Scalar};
 use super::object::Object;
 use super::parse;
 use super::resolve::Dialect;
-use super::selector::{Patterns, Selector};
-use super::version::{Version, Versions};
+use super::selector::{ObjectSelector, SelectorPatterns};
+use super::version::{Version, VersionTracker};
 
-/// The field that is meant if none is named.
 const DEFAULT_PATH: &str = "metadata.name";
 
 /// An entry of `replacements`: a replacement, or the path of a file of one or several.
@@ -31,16 +30,16 @@ const DEFAULT_PATH: &str = "metadata.name";
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Replacement {
     pub(super) path: String,
-    source: Option<Source>,
-    /// The value itself, in place of a source.
+    source: Option<ReplacementSource>,
+    /// A literal value to use instead of `source`.
     source_value: Option<String>,
-    targets: Option<Vec<Target>>,
+    targets: Option<Vec<ReplacementTarget>>,
 }
 
 /// Where a value comes from.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Source {
+struct ReplacementSource {
     group: String,
     version: String,
     kind: String,
@@ -53,34 +52,34 @@ struct Source {
 /// Where a value goes.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-struct Target {
-    select: Option<Selector>,
-    /// Those among the selected objects that stay as they are.
-    reject: Vec<Option<Selector>>,
+struct ReplacementTarget {
+    select: Option<ObjectSelector>,
+    /// Excludes some of the selected objects.
+    reject: Vec<Option<ObjectSelector>>,
     field_paths: Vec<String>,
     options: FieldOptions,
 }
 
-/// How a field is cut and joined.
+/// The `options` of a source or a target.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct FieldOptions {
-    /// What stands between the parts; "" for none.
+    /// Splits the value into parts. If empty, the whole value is used.
     delimiter: String,
-    /// Which part is meant.
+    /// The part to read or replace.
     index: i64,
     /// Whether a missing field is created.
     create: bool,
-    /// kustomize never looks at it.
+    /// Accepted but unused, as in kustomize.
     encoding: String,
 }
 
 /// The value of a source.
-enum Held {
-    /// The node at a place in an object.
-    Node(usize, Address),
-    /// A part of a scalar, cut out once.
-    Part(Node),
+enum SourceValue {
+    /// The index of an object in the collection, and the address of a node in it.
+    Node(usize, NodeAddress),
+    /// A `sourceValue`, or a delimited part of the source field.
+    Fixed(Node),
 }
 
 /// Reads a file of replacements.
@@ -88,33 +87,38 @@ pub(super) fn read_file(data: &Value) -> Result<Vec<Replacement>> {
     match data {
         Value::Array(_) => decode_lenient(data, "replacements"),
         Value::Object(_) => Ok(vec![decode_lenient(data, "replacements")?]),
-        other => Err(invalid(format!("a file of replacements holds {}", kind_word(other)))),
+        other => Err(invalid(format!("a file of replacements holds {}", type_name(other)))),
     }
 }
 
 impl Replacement {
     /// Checks an entry of a kustomization.
     pub(super) fn check(&self) -> Result<()> {
-        let has_more = self.source.is_some()
+        let has_inline_fields = self.source.is_some()
             || self.source_value.is_some()
             || self.targets.as_ref().is_some_and(|targets| !targets.is_empty());
-        match (self.path.is_empty(), has_more) {
+        match (self.path.is_empty(), has_inline_fields) {
             (false, true) => Err(invalid("an entry of `replacements` has both `path` and a replacement")),
-            (true, _) if self.targets.as_ref().is_some_and(Vec::is_empty) => Err(incomplete()),
+            (true, _) if self.targets.as_ref().is_some_and(Vec::is_empty) => Err(incomplete_error()),
             _ => Ok(()),
         }
     }
 
     /// Copies the value to every target.
-    pub(super) fn apply(&self, collection: &mut Collection, budget: &Budget<'_>, versions: &Versions) -> Result<()> {
-        if self.source_value.is_some() && !versions.has(Version::V5_7, "`sourceValue` in `replacements`") {
+    pub(super) fn apply(
+        &self,
+        collection: &mut ObjectCollection,
+        budget: &NodeBudget<'_>,
+        versions: &VersionTracker,
+    ) -> Result<()> {
+        if self.source_value.is_some() && !versions.supports(Version::V5_7, "`sourceValue` in `replacements`") {
             return Err(invalid("unknown field `sourceValue` in `replacements`"));
         }
-        let targets = self.targets.as_ref().ok_or_else(incomplete)?;
-        let held = match (&self.source, &self.source_value) {
+        let targets = self.targets.as_ref().ok_or_else(incomplete_error)?;
+        let source_value = match (&self.source, &self.source_value) {
             (Some(source), None) => source.value(collection)?,
-            (None, Some(value)) => Held::Part(Node::Scalar(Scalar::bare(value))),
-            (None, None) => return Err(incomplete()),
+            (None, Some(value)) => SourceValue::Fixed(Node::Scalar(Scalar::untagged(value))),
+            (None, None) => return Err(incomplete_error()),
             (Some(_), Some(_)) => return Err(invalid("a replacement has both `source` and `sourceValue`")),
         };
         for target in targets {
@@ -122,10 +126,12 @@ impl Replacement {
                 return Err(unsupported("an empty entry of `reject`"));
             }
             let select = target.select.as_ref().ok_or_else(|| invalid("a target has no `select`"))?;
-            let patterns = (select.patterns()?, target.rejected().map(Selector::patterns).collect::<Result<Vec<_>>>()?);
-            for place in 0..collection.objects.len() {
-                if target.takes(select, &patterns, &collection.objects[place], versions)? {
-                    target.write(collection, place, &held, (budget, versions))?;
+            let select_patterns = select.patterns()?;
+            let reject_patterns = target.rejected().map(ObjectSelector::patterns).collect::<Result<Vec<_>>>()?;
+            for object_index in 0..collection.objects.len() {
+                let object = &collection.objects[object_index];
+                if target.selects(select, &select_patterns, &reject_patterns, object, versions)? {
+                    target.write(collection, object_index, &source_value, budget, versions)?;
                 }
             }
         }
@@ -133,32 +139,34 @@ impl Replacement {
     }
 }
 
-fn incomplete() -> BuildError {
+fn incomplete_error() -> BuildError {
     invalid("a replacement needs a source and at least one target")
 }
 
-impl Source {
-    /// Finds the value.
-    fn value(&self, collection: &Collection) -> Result<Held> {
-        let selector = Selector::new([&self.group, &self.version, &self.kind], &self.name, &self.namespace);
-        let is_match = |place: &usize| ids(&collection.objects[*place]).iter().any(|id| selector.is_match(id));
+impl ReplacementSource {
+    /// Finds the source field. Exactly one object must match.
+    fn value(&self, collection: &ObjectCollection) -> Result<SourceValue> {
+        let selector = ObjectSelector::new([&self.group, &self.version, &self.kind], &self.name, &self.namespace);
+        let is_match =
+            |object_index: &usize| ids(&collection.objects[*object_index]).iter().any(|id| selector.is_match(id));
         let found: Vec<usize> = (0..collection.objects.len()).filter(is_match).collect();
-        let [place] = found.as_slice() else {
+        let [object_index] = found.as_slice() else {
             return Err(invalid(format!("{} objects are selected as source of a replacement", found.len())));
         };
         let path = if self.field_path.is_empty() { DEFAULT_PATH } else { &self.field_path };
         let missing = || invalid(format!("the field `{path}` of the source of a replacement is missing"));
-        let object = &collection.objects[*place].node;
+        let object = &collection.objects[*object_index].node;
         let address = lookup(object, &split(path))?.ok_or_else(missing)?;
-        let node = at(object, &address).filter(|node| !node.is_empty()).ok_or_else(missing)?;
+        let node = node_at(object, &address).filter(|node| !node.is_empty()).ok_or_else(missing)?;
         let FieldOptions { delimiter, index, .. } = &self.options;
         if delimiter.is_empty() {
-            return Ok(Held::Node(*place, address));
+            return Ok(SourceValue::Node(*object_index, address));
         }
         let Node::Scalar(scalar) = node else { return Err(not_a_scalar()) };
-        let part = usize::try_from(*index).ok().and_then(|at| scalar.value.split(delimiter.as_str()).nth(at));
+        let part =
+            usize::try_from(*index).ok().and_then(|position| scalar.value.split(delimiter.as_str()).nth(position));
         let part = part.ok_or_else(|| invalid(format!("the source of a replacement has no part {index}")))?;
-        Ok(Held::Part(Node::Scalar(Scalar { value: part.into(), ..scalar.clone() })))
+        Ok(SourceValue::Fixed(Node::Scalar(Scalar { value: part.into(), ..scalar.clone() })))
     }
 }
 
@@ -166,143 +174,149 @@ fn not_a_scalar() -> BuildError {
     invalid("a delimiter can only be used with scalars")
 }
 
-/// The identities an object has and had; here none counts as cluster-scoped.
+/// Returns the previous and current ids of an object. Replacements treat all of them as namespaced.
 fn ids(object: &Object) -> Vec<Id> {
     object.all_ids().into_iter().map(|id| Id { is_cluster_scoped: false, ..id }).collect()
 }
 
-impl Target {
-    /// The identities that stay as they are.
-    fn rejected(&self) -> impl Iterator<Item = &Selector> {
+impl ReplacementTarget {
+    /// Returns the entries of `reject` that select by id.
+    fn rejected(&self) -> impl Iterator<Item = &ObjectSelector> {
         self.reject.iter().flatten().filter(|reject| reject.has_id())
     }
 
-    /// Whether an object is among those the value goes to; `patterns` are those of the selected and the rejected.
-    fn takes(
+    /// Whether an object is selected and not rejected. Newer versions compare ids as patterns, older ones literally.
+    fn selects(
         &self,
-        select: &Selector,
-        patterns: &(Patterns<'_>, Vec<Patterns<'_>>),
+        select: &ObjectSelector,
+        select_patterns: &SelectorPatterns<'_>,
+        reject_patterns: &[SelectorPatterns<'_>],
         object: &Object,
-        versions: &Versions,
+        versions: &VersionTracker,
     ) -> Result<bool> {
         for reject in self.reject.iter().flatten() {
-            if reject.wants_labels() && reject.by_labels()?(object) {
+            if reject.has_label_selectors() && reject.label_matcher()?(object) {
                 return Ok(false);
             }
         }
-        if !select.by_labels()?(object) {
+        if !select.label_matcher()?(object) {
             return Ok(false);
         }
         let ids = ids(object);
-        let is_match = |selector: &Selector| ids.iter().any(|id| selector.is_match(id));
+        let is_match = |selector: &ObjectSelector| ids.iter().any(|id| selector.is_match(id));
         let by_text = is_match(select) && !self.rejected().any(is_match);
-        let fits = |patterns: &Patterns<'_>| ids.iter().any(|id| patterns.is_match(id));
-        let by_pattern = fits(&patterns.0) && !patterns.1.iter().any(fits);
-        let is_new =
-            by_text != by_pattern && versions.has(Version::V5_8_1, "patterns in the targets of `replacements`");
-        Ok(if is_new { by_pattern } else { by_text })
+        let fits = |patterns: &SelectorPatterns<'_>| ids.iter().any(|id| patterns.is_match(id));
+        let by_pattern = fits(select_patterns) && !reject_patterns.iter().any(fits);
+        let uses_patterns =
+            by_text != by_pattern && versions.supports(Version::V5_8_1, "patterns in the targets of `replacements`");
+        Ok(if uses_patterns { by_pattern } else { by_text })
     }
 
-    /// Writes the value to all fields of an object.
+    /// Writes the value to each of `field_paths` in one object.
     fn write(
         &self,
-        collection: &mut Collection,
-        place: usize,
-        held: &Held,
-        (budget, versions): (&Budget<'_>, &Versions),
+        collection: &mut ObjectCollection,
+        object_index: usize,
+        source_value: &SourceValue,
+        budget: &NodeBudget<'_>,
+        versions: &VersionTracker,
     ) -> Result<()> {
         let default = [DEFAULT_PATH.to_owned()];
         for path in if self.field_paths.is_empty() { &default[..] } else { &self.field_paths } {
-            let new = match held.value(collection)? {
-                Node::Scalar(_) => Node::Scalar(Scalar::bare("")),
+            let new = match source_value.value(collection)? {
+                Node::Scalar(_) => Node::Scalar(Scalar::untagged("")),
                 Node::Map(_) => Node::empty_map(),
                 Node::List(_) => Node::List(List::default()),
             };
-            let new = Some(new).filter(|_| self.options.create);
-            if let Some(inner) = Inner::find(&collection.objects[place].node, &split(path), budget)?
-                && versions.has(Version::V5_8_1, "a replacement inside JSON or YAML that is a text")
+            let new = self.options.create.then_some(new);
+            if let Some(embedded) =
+                EmbeddedDocument::find(&collection.objects[object_index].node, &split(path), budget)?
+                && versions.supports(Version::V5_8_1, "a replacement inside JSON or YAML that is a text")
             {
-                let value = held.value(collection)?.clone();
-                let text = inner.replaced(&value, new, &self.options, versions)?;
-                overwrite(&mut collection.objects[place], &inner.address, &text);
+                let value = source_value.value(collection)?.clone();
+                let text = embedded.replace_value(&value, new, &self.options, versions)?;
+                overwrite(&mut collection.objects[object_index], &embedded.address, &text);
                 continue;
             }
-            let addresses = matches(&mut collection.objects[place].node, &split(path), new)?;
+            let addresses = find_matches(&mut collection.objects[object_index].node, &split(path), new)?;
             if addresses.is_empty() {
                 return Err(invalid(format!("the target of a replacement has no field `{path}`")));
             }
             for address in addresses {
-                let value = held.value(collection)?.clone();
+                let value = source_value.value(collection)?.clone();
                 budget.take(value.size())?;
                 if value.text().len() > budget.limits.file_bytes {
                     return Err(over_limit(format!("{} bytes in one text", budget.limits.file_bytes)));
                 }
-                self.set(collection, (place, &address), value, held)?;
+                self.write_field(collection, object_index, &address, value, source_value)?;
             }
         }
         Ok(())
     }
 
-    /// Writes the value to one field.
-    fn set(
+    fn write_field(
         &self,
-        collection: &mut Collection,
-        (place, address): (usize, &Address),
+        collection: &mut ObjectCollection,
+        object_index: usize,
+        address: &NodeAddress,
         mut value: Node,
-        held: &Held,
+        source_value: &SourceValue,
     ) -> Result<()> {
-        let object = &collection.objects[place];
-        let target = at(&object.node, address).ok_or_else(|| invalid("a field path leads to nothing"))?;
+        let object = &collection.objects[object_index];
+        let target = node_at(&object.node, address).ok_or_else(|| invalid("a field path leads to nothing"))?;
         if !self.options.delimiter.is_empty() {
             let Node::Scalar(old) = target else { return Err(not_a_scalar()) };
             let text = if value.is_null() { "" } else { value.text() };
-            let joined = self.options.joined(&old.value, text);
+            let joined = self.options.replace_part(&old.value, text);
             let Node::Scalar(new) = &mut value else {
                 return Err(unsupported("a delimiter for what is no scalar"));
             };
             new.value = joined.into();
         }
         if matches!(target, Node::Scalar(_)) {
-            overwrite(&mut collection.objects[place], address, value.text());
+            overwrite(&mut collection.objects[object_index], address, value.text());
             return Ok(());
         }
-        if matches!(held, Held::Node(source, inner) if *source == place && inner.len() > address.len() && inner.starts_with(address))
+        if let SourceValue::Node(source_index, source_address) = source_value
+            && *source_index == object_index
+            && source_address.len() > address.len()
+            && source_address.starts_with(address)
         {
-            // kustomize would go on with the old node, which is nowhere then.
+            // kustomize would keep reading the old source node, which is no longer part of the object.
             return Err(unsupported("a replacement of a list or map that holds its source"));
         }
-        value.each_scalar(&mut |scalar| scalar.share = 0);
-        if let Some(target) = at_mut(&mut collection.objects[place].node, address) {
+        value.each_scalar(&mut |scalar| scalar.shared_id = 0);
+        if let Some(target) = node_at_mut(&mut collection.objects[object_index].node, address) {
             *target = value;
         }
         Ok(())
     }
 }
 
-/// Writes the text of a scalar, whatever it is taken for, and of every scalar that is the same node.
-fn overwrite(object: &mut Object, address: &Address, text: &str) {
-    let mut touched = Touched::default();
-    if let Some(Node::Scalar(target)) = at_mut(&mut object.node, address) {
+/// Sets the text of a scalar, and of all scalars shared with it. The tag stays.
+fn overwrite(object: &mut Object, address: &NodeAddress, text: &str) {
+    let mut shared_writes = SharedWrites::default();
+    if let Some(Node::Scalar(target)) = node_at_mut(&mut object.node, address) {
         target.value = text.into();
-        touched.note(target);
+        shared_writes.record(target);
     }
-    touched.settle(&mut object.node);
+    shared_writes.propagate(&mut object.node);
 }
 
-/// JSON or YAML that is the text of a field, and the part of a path that leads on into it.
-struct Inner {
-    address: Address,
+/// A string field that contains JSON or YAML, and the rest of a field path that continues inside it.
+struct EmbeddedDocument {
+    address: NodeAddress,
     text: Arc<str>,
     data: Node,
     path: Vec<String>,
 }
 
-impl Inner {
-    /// Finds the first text on the way of a path that holds a map or a list.
-    fn find(object: &Node, path: &[String], budget: &Budget<'_>) -> Result<Option<Self>> {
+impl EmbeddedDocument {
+    /// Returns the document in the first scalar along `path`, if it parses as a map or a list.
+    fn find(object: &Node, path: &[String], budget: &NodeBudget<'_>) -> Result<Option<Self>> {
         for end in 1..path.len() {
             let Ok(Some(address)) = lookup(object, &path[..end]) else { continue };
-            let Some(Node::Scalar(scalar)) = at(object, &address) else { continue };
+            let Some(Node::Scalar(scalar)) = node_at(object, &address) else { continue };
             let data = match parse::document(&scalar.value, Dialect::V3, false, budget) {
                 Ok(Some(data @ (Node::Map(_) | Node::List(_)))) => data,
                 Err(error @ BuildError::Limit { .. }) => return Err(error),
@@ -313,53 +327,59 @@ impl Inner {
         Ok(None)
     }
 
-    /// Returns the text with the value in it. Only JSON is supported: YAML would lose its formatting.
-    fn replaced(&self, value: &Node, new: Option<Node>, options: &FieldOptions, versions: &Versions) -> Result<String> {
+    /// Returns the document's text with `value` written to it. Only JSON is supported, because YAML would be reformatted.
+    fn replace_value(
+        &self,
+        value: &Node,
+        new: Option<Node>,
+        options: &FieldOptions,
+        versions: &VersionTracker,
+    ) -> Result<String> {
         if !self.text.trim_start().starts_with(['{', '[']) {
             return Err(unsupported("a replacement inside YAML that is a text"));
         }
         let mut data = self.data.clone();
-        let addresses = matches(&mut data, &self.path, new)?;
+        let addresses = find_matches(&mut data, &self.path, new)?;
         if addresses.is_empty() {
             return Err(invalid(format!("the JSON in the target of a replacement has no `{}`", self.path.join("."))));
         }
-        let has_part = !options.delimiter.is_empty() && versions.has(Version::V5_8_3, "a delimiter inside a text");
+        let has_part = !options.delimiter.is_empty() && versions.supports(Version::V5_8_3, "a delimiter inside a text");
         for address in addresses {
-            match (at_mut(&mut data, &address), value) {
+            match (node_at_mut(&mut data, &address), value) {
                 (Some(Node::Scalar(target)), Node::Scalar(value)) if has_part => {
-                    target.value = options.joined(&target.value, &value.value).into();
+                    target.value = options.replace_part(&target.value, &value.value).into();
                 }
                 (Some(Node::Scalar(target)), value) => target.value = value.text().into(),
                 (Some(target), value) if !has_part => *target = value.clone(),
                 _ => return Err(not_a_scalar()),
             }
         }
-        let data = json::of_node(&data, Writing::Flow).map_err(|_| unsupported("another type inside JSON"))?;
+        let data = json::from_node(&data, RoundTrip::Flow).map_err(|_| unsupported("another type inside JSON"))?;
         let is_indented = self.text.contains('\n') && self.text.contains("  ");
         let text = if is_indented { format!("{data:#}") } else { data.to_string() };
-        Ok(json::escaped(&text))
+        Ok(json::escape_like_go(&text))
     }
 }
 
 impl FieldOptions {
-    /// Joins a part into a text, as the options say.
-    fn joined(&self, old: &str, part: &str) -> String {
+    /// Replaces the part at `index` of `old`. A negative index prepends, and an index past the end appends.
+    fn replace_part(&self, old: &str, part: &str) -> String {
         let mut parts: Vec<&str> = old.split(self.delimiter.as_str()).collect();
         match usize::try_from(self.index) {
             Err(_) => parts.insert(0, part),
-            Ok(at) if at >= parts.len() => parts.push(part),
-            Ok(at) => parts[at] = part,
+            Ok(index) if index >= parts.len() => parts.push(part),
+            Ok(index) => parts[index] = part,
         }
         parts.join(&self.delimiter)
     }
 }
 
-impl Held {
-    /// The value as it is now.
-    fn value<'a>(&'a self, collection: &'a Collection) -> Result<&'a Node> {
+impl SourceValue {
+    /// Returns the current value.
+    fn value<'a>(&'a self, collection: &'a ObjectCollection) -> Result<&'a Node> {
         match self {
-            Self::Part(node) => Ok(node),
-            Self::Node(place, address) => at(&collection.objects[*place].node, address)
+            Self::Fixed(node) => Ok(node),
+            Self::Node(object_index, address) => node_at(&collection.objects[*object_index].node, address)
                 .ok_or_else(|| invalid("the source of a replacement is no longer there")),
         }
     }

@@ -1,10 +1,10 @@
-//! Replica counts by name.
+//! The transformer for `replicas`, which sets the replica count of workloads by name.
 
 use serde::Deserialize;
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::{Result, invalid};
-use super::field_spec::{Create, FieldSpec};
+use super::field_spec::{CreateMode, FieldSpec};
 use super::field_write::set_scalar;
 use super::id::is_selected;
 use super::node::{Node, Tag};
@@ -17,17 +17,19 @@ pub(super) struct Replica {
     count: i64,
 }
 
-/// Sets a replica count; a name that nothing has is an error.
-pub(super) fn set_replicas(collection: &mut Collection, replica: &Replica, specs: &[FieldSpec]) -> Result<()> {
+/// Sets a replica count. Fails if no workload has or had the name.
+pub(super) fn set_replicas(collection: &mut ObjectCollection, replica: &Replica, specs: &[FieldSpec]) -> Result<()> {
     let Replica { name, count } = replica;
     let mut is_found = false;
     for spec in specs {
-        for at in collection.matching_any_id(|id| *id.name == **name && is_selected(id.gvk.parts(), spec.kinds())) {
+        for index in
+            collection.matching_any_id(|id| *id.name == **name && is_selected(id.gvk.parts(), spec.gvk_parts()))
+        {
             is_found = true;
-            let object = &mut collection.objects[at];
+            let object = &mut collection.objects[index];
             let gvk = object.gvk();
             let mut set = |node: &mut Node| set_scalar(node, &count.to_string(), Tag::Int);
-            spec.apply(&gvk, &mut object.node, Create::Scalar(Tag::Int), &mut set)?;
+            spec.apply(&gvk, &mut object.node, CreateMode::Scalar(Tag::Int), &mut set)?;
         }
     }
     if is_found { Ok(()) } else { Err(invalid(format!("no object named `{name}` has replicas"))) }

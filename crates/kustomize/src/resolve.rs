@@ -1,7 +1,7 @@
-//! What a plain scalar means: go-yaml's rules, in the two dialects that a kustomize build passes through.
+//! Infers the type and value of an unquoted scalar by the rules of go-yaml.
 //!
-//! Version 3 reads resources, version 2 reads kustomization files and decides which strings the output quotes. Styles and
-//! tags do not matter here.
+//! kustomize uses two versions of that library. v3 reads resources. v2 reads kustomization files and decides which
+//! strings are quoted in the output.
 
 use std::sync::LazyLock;
 
@@ -22,7 +22,7 @@ pub(super) enum Dialect {
 
 /// The value of a plain scalar.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) enum Resolved {
+pub(super) enum ResolvedScalar {
     Null,
     Bool(bool),
     /// An integer that fits i64 or u64.
@@ -33,7 +33,7 @@ pub(super) enum Resolved {
     Str,
 }
 
-impl Resolved {
+impl ResolvedScalar {
     pub(super) fn tag(&self) -> Tag {
         match self {
             Self::Null => Tag::Null,
@@ -46,43 +46,49 @@ impl Resolved {
     }
 }
 
-/// Returns what `text` is when it stands plain.
-pub(super) fn resolve(text: &str, dialect: Dialect) -> Resolved {
-    let Some(&first) = text.as_bytes().first() else { return Resolved::Null };
+/// Returns the value of `text` as an unquoted scalar.
+pub(super) fn resolve(text: &str, dialect: Dialect) -> ResolvedScalar {
+    let Some(&first) = text.as_bytes().first() else { return ResolvedScalar::Null };
     if !b"yYnNtTfFoO~.+-0123456789".contains(&first) {
-        return Resolved::Str;
+        return ResolvedScalar::Str;
     }
-    if let Some(word) = word(text, dialect) {
-        return word;
+    if let Some(keyword) = resolve_keyword(text, dialect) {
+        return keyword;
     }
     let digits = match first {
         b'.' => text.to_owned(),
         b'+' | b'-' | b'0'..=b'9' => text.replace('_', ""),
-        _ => return Resolved::Str,
+        _ => return ResolvedScalar::Str,
     };
-    // Out of range is no number, as in Go.
-    let float = || digits.parse().ok().filter(|value: &f64| value.is_finite()).map(Resolved::Float);
-    let number = || number::parse_int(&digits).map(Resolved::Int).or_else(float);
-    time(text).map(Resolved::Time).or_else(number).unwrap_or(Resolved::Str)
+    if let Some(time) = parse_time(text) {
+        return ResolvedScalar::Time(time);
+    }
+    if let Some(integer) = number::parse_int(&digits) {
+        return ResolvedScalar::Int(integer);
+    }
+    // As in Go, a float that is out of range stays a string.
+    match digits.parse::<f64>() {
+        Ok(float) if float.is_finite() => ResolvedScalar::Float(float),
+        _ => ResolvedScalar::Str,
+    }
 }
 
-/// The words with a meaning of their own.
-fn word(text: &str, dialect: Dialect) -> Option<Resolved> {
+fn resolve_keyword(text: &str, dialect: Dialect) -> Option<ResolvedScalar> {
     Some(match text {
-        "true" | "True" | "TRUE" => Resolved::Bool(true),
-        "false" | "False" | "FALSE" => Resolved::Bool(false),
-        "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" if dialect == Dialect::V2 => Resolved::Bool(true),
-        "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" if dialect == Dialect::V2 => Resolved::Bool(false),
-        "~" | "null" | "Null" | "NULL" => Resolved::Null,
-        ".nan" | ".NaN" | ".NAN" => Resolved::Float(f64::NAN),
-        ".inf" | ".Inf" | ".INF" | "+.inf" | "+.Inf" | "+.INF" => Resolved::Float(f64::INFINITY),
-        "-.inf" | "-.Inf" | "-.INF" => Resolved::Float(f64::NEG_INFINITY),
+        "true" | "True" | "TRUE" => ResolvedScalar::Bool(true),
+        "false" | "False" | "FALSE" => ResolvedScalar::Bool(false),
+        "y" | "Y" | "yes" | "Yes" | "YES" | "on" | "On" | "ON" if dialect == Dialect::V2 => ResolvedScalar::Bool(true),
+        "n" | "N" | "no" | "No" | "NO" | "off" | "Off" | "OFF" if dialect == Dialect::V2 => ResolvedScalar::Bool(false),
+        "~" | "null" | "Null" | "NULL" => ResolvedScalar::Null,
+        ".nan" | ".NaN" | ".NAN" => ResolvedScalar::Float(f64::NAN),
+        ".inf" | ".Inf" | ".INF" | "+.inf" | "+.Inf" | "+.INF" => ResolvedScalar::Float(f64::INFINITY),
+        "-.inf" | "-.Inf" | "-.INF" => ResolvedScalar::Float(f64::NEG_INFINITY),
         _ => return None,
     })
 }
 
-/// Returns the RFC 3339 form of a time in one of the layouts go-yaml tries: only one with a `T` has a zone.
-fn time(text: &str) -> Option<String> {
+/// Converts a timestamp that go-yaml accepts to RFC 3339. It must have a zone if, and only if, it has a `T`.
+fn parse_time(text: &str) -> Option<String> {
     static TIME: LazyLock<Regex> = LazyLock::new(|| {
         let date = "([0-9]{4})-([0-9]{1,2})-([0-9]{1,2})";
         let clock = "([0-9]{1,2}):([0-9]{1,2}):([0-9]{1,2})(?:[.,]([0-9]+))?";
@@ -93,8 +99,8 @@ fn time(text: &str) -> Option<String> {
         return None;
     }
     let parts = TIME.captures(text)?;
-    let part = |at| parts.get(at).map_or("", |part| part.as_str());
-    let number = |at| part(at).parse::<i8>().unwrap_or(0);
+    let part = |index| parts.get(index).map_or("", |part| part.as_str());
+    let number = |index| part(index).parse::<i8>().unwrap_or(0);
     let date = Date::new(part(1).parse().ok()?, number(2), number(3)).ok()?;
     let nanoseconds = format!("{:0<9.9}", part(7)).parse().ok()?;
     let clock = Time::new(number(4), number(5), number(6), nanoseconds).ok()?;
@@ -112,35 +118,35 @@ mod tests {
 
     #[test]
     fn reads_numbers_as_go_yaml_does() {
-        for (text, want) in [
-            ("0777", Resolved::Int(511)),
-            ("0o777", Resolved::Int(511)),
-            ("0x1F", Resolved::Int(31)),
-            ("0b11", Resolved::Int(3)),
-            ("-0b11", Resolved::Int(-3)),
-            ("0-5", Resolved::Str),
-            ("+-5", Resolved::Str),
-            ("1_000", Resolved::Int(1000)),
-            ("1:30", Resolved::Str),
-            ("08", Resolved::Float(8.0)),
-            ("+12", Resolved::Int(12)),
-            ("1e3", Resolved::Float(1000.0)),
-            ("18446744073709551615", Resolved::Int(u64::MAX.into())),
-            ("18446744073709551616", Resolved::Float(18_446_744_073_709_551_616.0)),
-            (".5", Resolved::Float(0.5)),
-            ("", Resolved::Null),
-            ("yes", Resolved::Str),
-            ("-", Resolved::Str),
+        for (text, expected) in [
+            ("0777", ResolvedScalar::Int(511)),
+            ("0o777", ResolvedScalar::Int(511)),
+            ("0x1F", ResolvedScalar::Int(31)),
+            ("0b11", ResolvedScalar::Int(3)),
+            ("-0b11", ResolvedScalar::Int(-3)),
+            ("0-5", ResolvedScalar::Str),
+            ("+-5", ResolvedScalar::Str),
+            ("1_000", ResolvedScalar::Int(1000)),
+            ("1:30", ResolvedScalar::Str),
+            ("08", ResolvedScalar::Float(8.0)),
+            ("+12", ResolvedScalar::Int(12)),
+            ("1e3", ResolvedScalar::Float(1000.0)),
+            ("18446744073709551615", ResolvedScalar::Int(u64::MAX.into())),
+            ("18446744073709551616", ResolvedScalar::Float(18_446_744_073_709_551_616.0)),
+            (".5", ResolvedScalar::Float(0.5)),
+            ("", ResolvedScalar::Null),
+            ("yes", ResolvedScalar::Str),
+            ("-", ResolvedScalar::Str),
         ] {
-            assert_eq!(resolve(text, Dialect::V3), want, "{text}");
+            assert_eq!(resolve(text, Dialect::V3), expected, "{text}");
         }
-        assert_eq!(resolve("yes", Dialect::V2), Resolved::Bool(true));
-        assert_eq!(resolve("2001-01-01", Dialect::V3), Resolved::Time("2001-01-01T00:00:00Z".to_owned()));
+        assert_eq!(resolve("yes", Dialect::V2), ResolvedScalar::Bool(true));
+        assert_eq!(resolve("2001-01-01", Dialect::V3), ResolvedScalar::Time("2001-01-01T00:00:00Z".to_owned()));
     }
 
     #[test]
-    fn takes_the_times_that_go_takes() {
-        for (text, want) in [
+    fn accepts_the_same_timestamps_as_go_yaml() {
+        for (text, expected) in [
             ("2001-01-01", Some("2001-01-01T00:00:00Z")),
             ("2001-1-1", Some("2001-01-01T00:00:00Z")),
             ("2001-12-14t21:59:43.10-05:00", Some("2001-12-14T21:59:43.1-05:00")),
@@ -152,7 +158,7 @@ mod tests {
             ("2001-12", None),
             ("2001-", None),
         ] {
-            assert_eq!(time(text).as_deref(), want, "{text}");
+            assert_eq!(parse_time(text).as_deref(), expected, "{text}");
         }
     }
 }

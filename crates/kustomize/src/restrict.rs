@@ -1,11 +1,11 @@
-//! The load restrictor: whether a build may read files outside the folder of the kustomization that names them.
+//! kustomize's `--load-restrictor`: whether a kustomization may refer to files outside its folder.
 
 use std::fmt;
 
-/// Which files a kustomization may name (folders may be anywhere).
+/// The files that a kustomization may refer to. Folders are never restricted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Restrictor {
-    /// Files in its own folder and below, as the program and Argo CD do by default.
+    /// Files in its own folder and below. This is the default of kustomize and Argo CD.
     #[default]
     RootOnly,
     /// Files anywhere in the tree, as Flux does.

@@ -1,23 +1,27 @@
-//! Which lists a strategic merge merges, and by which keys: the generated schema table.
+//! Looks up which lists of built-in Kubernetes kinds a strategic merge patch merges, and by which keys.
 //!
-//! Read once, when the first merge happens. A place the table does not know has no schema; see `tables/SOURCE.md`.
+//! The data is in the generated file `tables/merge_schema.txt` (see `tables/SOURCE.md`). It has three types of line:
+//! - `D NUMBER` starts a type definition. An optional `{SCHEMA` applies to all fields that are not listed.
+//! - `K API_VERSION KIND` names a kind that has this definition.
+//! - `FIELD SCHEMA` describes a field of this definition.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-/// The schemas of fields, by the number of the definition that they are in and their name, which is empty for all others. A
-/// kind has its `apiVersion kind` as name.
+/// Maps `(definition number, field)` to a schema. The empty field name stands for all fields that are not listed.
+/// It also maps `("K", "API_VERSION KIND")` to a definition number.
 static TABLE: LazyLock<HashMap<(&str, &str), &str>> = LazyLock::new(|| {
     let mut table = HashMap::new();
     let mut definition = "";
     for line in include_str!("tables/merge_schema.txt").lines() {
         match line.split_once(' ') {
-            Some(("D", rest)) => {
-                let (number, others) =
-                    rest.split_once(" {").map_or((rest, None), |(number, rest)| (number, Some(rest)));
-                definition = number;
-                table.extend(others.map(|others| ((number, ""), others)));
-            }
+            Some(("D", rest)) => match rest.split_once(" {") {
+                Some((number, default_schema)) => {
+                    definition = number;
+                    table.insert((number, ""), default_schema);
+                }
+                None => definition = rest,
+            },
             Some(("K", kind)) => drop(table.insert(("K", kind), definition)),
             Some((field, schema)) => drop(table.insert((definition, field), schema)),
             None => {}
@@ -26,14 +30,16 @@ static TABLE: LazyLock<HashMap<(&str, &str), &str>> = LazyLock::new(|| {
     table
 });
 
-/// The schema of a place as the table writes it: `>` and the number of a definition, `{` or `[` and the schema of what a map
-/// or a list holds, `.` for anything else. Behind that of a list stand how it is patched, and its merge keys.
+/// The schema of a node, in the notation of the table:
+/// - `>NUMBER` refers to a definition.
+/// - `{SCHEMA` is a map with values of that schema.
+/// - `[SCHEMA STRATEGIES KEYS` is a list, with its patch strategies and merge keys.
+/// - `.` is anything else.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Schema(&'static str);
+pub(super) struct MergeSchema(&'static str);
 
-impl Schema {
-    /// Returns the schema of a kind.
-    pub(super) fn of_kind(api_version: &str, kind: &str) -> Option<Self> {
+impl MergeSchema {
+    pub(super) fn for_kind(api_version: &str, kind: &str) -> Option<Self> {
         TABLE.get(&("K", format!("{api_version} {kind}").as_str())).map(|number| Self(number))
     }
 
@@ -51,7 +57,7 @@ impl Schema {
         self.0.strip_prefix('[')?.split(' ').next().map(Self)
     }
 
-    /// Returns the merge keys if the list is merged; no keys means the values themselves are merged.
+    /// Returns the merge keys, which are empty for a list of scalars. Returns `None` if a patch replaces the list.
     pub(super) fn merge_keys(self) -> Option<Vec<&'static str>> {
         let mut words = self.0.strip_prefix('[')?.split(' ').skip(1);
         let is_merged = words.next()?.split(',').any(|word| word == "merge");

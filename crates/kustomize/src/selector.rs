@@ -1,8 +1,8 @@
-//! Which objects a patch applies to, and which ones a replacement reads or writes.
+//! Selects objects by id, labels and annotations, for patches and replacements.
 
 use serde::Deserialize;
 
-use super::collection::Collection;
+use super::collection::ObjectCollection;
 use super::error::Result;
 use super::id::{Id, is_selected};
 use super::label_selector::LabelSelector;
@@ -12,7 +12,7 @@ use super::pattern;
 /// A selector as it is written; empty parts match anything.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
-pub(super) struct Selector {
+pub(super) struct ObjectSelector {
     group: String,
     version: String,
     kind: String,
@@ -24,86 +24,86 @@ pub(super) struct Selector {
     labels: String,
 }
 
-/// Whether a text fits a pattern.
-type Fits<'a> = Box<dyn Fn(&str) -> bool + 'a>;
+/// Tests a string against a compiled pattern.
+type StringMatcher<'a> = Box<dyn Fn(&str) -> bool + 'a>;
 
 /// The parts of a selector as patterns.
-pub(super) struct Patterns<'a> {
+pub(super) struct SelectorPatterns<'a> {
     /// Group, version and kind.
-    kind: [Fits<'a>; 3],
-    name: Fits<'a>,
-    namespace: Fits<'a>,
+    kind: [StringMatcher<'a>; 3],
+    name: StringMatcher<'a>,
+    namespace: StringMatcher<'a>,
 }
 
-impl Patterns<'_> {
+impl SelectorPatterns<'_> {
     fn has_kind(&self, id: &Id) -> bool {
-        self.kind.iter().zip(id.gvk.parts()).all(|(fits, part)| fits(part))
+        self.kind.iter().zip(id.gvk.parts()).all(|(is_match, part)| is_match(part))
     }
 
-    /// Whether an identity fits, its namespace as it is written.
+    /// Whether an id matches. A missing namespace is not treated as `default`.
     pub(super) fn is_match(&self, id: &Id) -> bool {
         self.has_kind(id) && (self.name)(&id.name) && (self.namespace)(&id.namespace)
     }
 }
 
-impl Selector {
-    /// Returns the selector of an identity.
-    pub(super) fn new([group, version, kind]: [&str; 3], name: &str, namespace: &str) -> Self {
+impl ObjectSelector {
+    pub(super) fn new(gvk: [&str; 3], name: &str, namespace: &str) -> Self {
+        let [group, version, kind] = gvk;
         let [group, version, kind, name, namespace] = [group, version, kind, name, namespace].map(str::to_owned);
         Self { group, version, kind, name, namespace, ..Self::default() }
     }
 
-    /// Returns the places of the objects that a patch target selects: all parts are anchored patterns, and names and
-    /// namespaces may be the original or the current ones.
-    pub(super) fn select(&self, collection: &Collection) -> Result<Vec<usize>> {
+    /// Returns the indices of the objects that a patch target selects. All parts are anchored regular expressions.
+    /// The name and the namespace may match either the original or the current value.
+    pub(super) fn select(&self, collection: &ObjectCollection) -> Result<Vec<usize>> {
         let patterns = self.patterns()?;
         let name = &patterns.name;
         let namespace = &patterns.namespace;
-        let has_labels = self.by_labels()?;
+        let has_labels = self.label_matcher()?;
         let is_selected = |object: &Object| {
-            let now = object.id();
-            let first = object.original_id();
-            (namespace(first.effective_namespace()) || namespace(now.effective_namespace()))
-                && (name(&first.name) || name(&now.name))
-                && patterns.has_kind(&now)
+            let current = object.id();
+            let original = object.original_id();
+            (namespace(original.effective_namespace()) || namespace(current.effective_namespace()))
+                && (name(&original.name) || name(&current.name))
+                && patterns.has_kind(&current)
                 && has_labels(object)
         };
-        Ok((0..collection.objects.len()).filter(|at| is_selected(&collection.objects[*at])).collect())
+        Ok((0..collection.objects.len()).filter(|index| is_selected(&collection.objects[*index])).collect())
     }
 
     /// Returns the parts as anchored patterns.
-    pub(super) fn patterns(&self) -> Result<Patterns<'_>> {
-        let fits = |pattern| pattern::whole(pattern).map(|fits| Box::new(fits) as Fits<'_>);
-        Ok(Patterns {
-            kind: [fits(&self.group)?, fits(&self.version)?, fits(&self.kind)?],
-            name: fits(&self.name)?,
-            namespace: fits(&self.namespace)?,
+    pub(super) fn patterns(&self) -> Result<SelectorPatterns<'_>> {
+        let compile = |pattern| pattern::full_matcher(pattern).map(|matcher| Box::new(matcher) as StringMatcher<'_>);
+        Ok(SelectorPatterns {
+            kind: [compile(&self.group)?, compile(&self.version)?, compile(&self.kind)?],
+            name: compile(&self.name)?,
+            namespace: compile(&self.namespace)?,
         })
     }
 
-    /// Whether the selector of a replacement names an identity, its parts taken as they are.
+    /// Whether an id matches when the parts are compared literally, as replacements do.
     pub(super) fn is_match(&self, id: &Id) -> bool {
         (self.name.is_empty() || *self.name == *id.name)
             && (self.namespace.is_empty() || self.namespace == id.effective_namespace())
             && is_selected(id.gvk.parts(), [&self.group, &self.version, &self.kind])
     }
 
-    /// Whether the selector names any part of an identity.
+    /// Whether any part of an id is set.
     pub(super) fn has_id(&self) -> bool {
         [&self.group, &self.version, &self.kind, &self.name, &self.namespace].iter().any(|part| !part.is_empty())
     }
 
-    /// Whether the selector asks for labels or annotations.
-    pub(super) fn wants_labels(&self) -> bool {
+    /// Whether a label selector or an annotation selector is set.
+    pub(super) fn has_label_selectors(&self) -> bool {
         !(self.annotations.is_empty() && self.labels.is_empty())
     }
 
-    /// Returns what tells whether labels and annotations of an object are selected.
-    pub(super) fn by_labels(&self) -> Result<impl Fn(&Object) -> bool + use<>> {
+    /// Returns a predicate that tests an object against the label and annotation selectors.
+    pub(super) fn label_matcher(&self) -> Result<impl Fn(&Object) -> bool + use<>> {
         let annotations = LabelSelector::read(&self.annotations)?;
         let labels = LabelSelector::read(&self.labels)?;
         Ok(move |object: &Object| {
-            labels.matches(&object.texts("labels")) && annotations.matches(&object.texts("annotations"))
+            labels.matches(&object.metadata_map("labels")) && annotations.matches(&object.metadata_map("annotations"))
         })
     }
 }

@@ -1,38 +1,48 @@
-//! The transformers of one kustomization, in kustomize's fixed order.
+//! Runs the transformers of one kustomization, in kustomize's fixed order.
 
-use super::accumulate::{Accumulator, Target};
+use super::accumulate::{Accumulator, BuildTarget};
 use super::affix::add_affix;
-use super::budget::weight;
-use super::collection::Collection;
-use super::configuration::Configuration;
+use super::budget::string_cost;
+use super::collection::ObjectCollection;
+use super::configuration::TransformerConfig;
 use super::error::Result;
 use super::image::set_images;
 use super::json;
-use super::kustomization::Kustomization;
+use super::kustomization::KustomizationFile;
 use super::label::add_entries;
 use super::namespace::set_namespace;
 use super::options::Extent;
-use super::patch::Step;
+use super::patch::LoadedPatch;
 use super::replacement::{Replacement, read_file};
 use super::replica::set_replicas;
 
 impl Accumulator<'_> {
-    /// Runs the transformers of a kustomization.
-    pub(super) fn transform(&self, target: &Target, collection: &mut Collection, fields: &Configuration) -> Result<()> {
-        let Target { kustomization, extent, .. } = target;
+    pub(super) fn transform(
+        &self,
+        target: &BuildTarget,
+        collection: &mut ObjectCollection,
+        fields: &TransformerConfig,
+    ) -> Result<()> {
+        let BuildTarget { kustomization, extent, .. } = target;
         if *extent == Extent::Accumulated {
             return Ok(());
         }
         // All patches are read before the first one runs.
-        let patches = kustomization.patches.iter().map(|patch| self.patch(target, patch));
-        let patches: Vec<_> = std::iter::once(self.merges(target)).chain(patches).collect::<Result<_, _>>()?;
-        let json = kustomization.patches_json6902.iter().filter(|_| *extent == Extent::Whole);
-        let json: Vec<_> = json.map(|patch| self.json_patch(target, patch)).collect::<Result<_, _>>()?;
-        run(&patches, collection)?;
+        let mut patches = vec![self.load_merge_patches(target)?];
+        for patch in &kustomization.patches {
+            patches.push(self.load_patch(target, patch)?);
+        }
+        let mut json_patches = Vec::new();
+        if *extent == Extent::Whole {
+            for patch in &kustomization.patches_json6902 {
+                json_patches.push(self.load_json_patch(target, patch)?);
+            }
+        }
+        apply_patches(&patches, collection)?;
         if *extent != Extent::Whole {
             return Ok(());
         }
-        self.budget.take(additions(kustomization).saturating_mul(collection.objects.len()))?;
+        self.budget.take(count_added_nodes(kustomization).saturating_mul(collection.objects.len()))?;
         set_namespace(collection, &kustomization.namespace, &fields.namespace)?;
         add_affix(collection, true, &kustomization.name_prefix, &fields.name_prefix)?;
         add_affix(collection, false, &kustomization.name_suffix, &fields.name_suffix)?;
@@ -41,48 +51,57 @@ impl Accumulator<'_> {
                 && object.node.get("spec").and_then(|spec| spec.get("volumeClaimTemplates")).is_some()
         });
         for label in &kustomization.labels {
-            add_entries(collection, &label.pairs, &label.specs(fields, has_claims, self.versions)?, &self.shares)?;
+            add_entries(
+                collection,
+                &label.pairs,
+                &label.specs(fields, has_claims, self.versions)?,
+                &self.last_shared_id,
+            )?;
         }
-        add_entries(collection, &kustomization.common_labels, &fields.common_labels, &self.shares)?;
-        add_entries(collection, &kustomization.common_annotations, &fields.common_annotations, &self.shares)?;
-        run(&json, collection)?;
+        add_entries(collection, &kustomization.common_labels, &fields.common_labels, &self.last_shared_id)?;
+        add_entries(collection, &kustomization.common_annotations, &fields.common_annotations, &self.last_shared_id)?;
+        apply_patches(&json_patches, collection)?;
         for replica in &kustomization.replicas {
             set_replicas(collection, replica, &fields.replicas)?;
         }
         for image in kustomization.images.iter().chain(&kustomization.image_tags) {
             set_images(collection, image, &fields.images, self.versions)?;
         }
-        self.replace(target, collection)
+        self.apply_replacements(target, collection)
     }
 
     /// Runs the replacements; all files are read before the first one runs.
-    fn replace(&self, target: &Target, collection: &mut Collection) -> Result<()> {
-        let mut all: Vec<Replacement> = Vec::new();
+    fn apply_replacements(&self, target: &BuildTarget, collection: &mut ObjectCollection) -> Result<()> {
+        let mut replacements: Vec<Replacement> = Vec::new();
         for entry in &target.kustomization.replacements {
             if entry.path.is_empty() {
-                all.push(entry.clone());
+                replacements.push(entry.clone());
                 continue;
             }
             let loaded = self.loader.load(&target.root, &entry.path)?;
             let data = json::read(&loaded.bytes, false, &self.budget);
-            all.extend(data.and_then(|data| read_file(&data)).map_err(|error| error.at(&loaded.path))?);
+            replacements.extend(data.and_then(|data| read_file(&data)).map_err(|error| error.in_file(&loaded.path))?);
         }
-        all.iter().try_for_each(|replacement| replacement.apply(collection, &self.budget, self.versions))?;
+        replacements.iter().try_for_each(|replacement| replacement.apply(collection, &self.budget, self.versions))?;
         collection.drop_empty();
         Ok(())
     }
 }
 
 /// Runs patches, and drops the objects that they empty.
-fn run(patches: &[Step<'_>], collection: &mut Collection) -> Result<()> {
-    patches.iter().try_for_each(|patch| patch(collection).map(|()| collection.drop_empty()))
+fn apply_patches(patches: &[LoadedPatch<'_>], collection: &mut ObjectCollection) -> Result<()> {
+    for patch in patches {
+        patch(collection)?;
+        collection.drop_empty();
+    }
+    Ok(())
 }
 
-/// Returns how many nodes the labels, annotations and names of a kustomization add to an object at least.
-fn additions(kustomization: &Kustomization) -> usize {
+/// Returns a lower bound of the nodes that a kustomization's labels, annotations and names add to each object.
+fn count_added_nodes(kustomization: &KustomizationFile) -> usize {
     let names = [&kustomization.namespace, &kustomization.name_prefix, &kustomization.name_suffix];
     let labels = kustomization.labels.iter().flat_map(|label| &label.pairs);
     let pairs = labels.chain(&kustomization.common_labels).chain(&kustomization.common_annotations);
-    let pairs = pairs.map(|(key, value)| 2 + weight(key) + weight(value));
-    pairs.chain(names.map(|name| weight(name))).sum()
+    let pairs = pairs.map(|(key, value)| 2 + string_cost(key) + string_cost(value));
+    pairs.chain(names.map(|name| string_cost(name))).sum()
 }

@@ -1,18 +1,19 @@
-//! Variables (`vars`): `$(NAME)` in some fields stands for the value of a field of an object.
+//! Implements `vars`, which replace `$(NAME)` with the value of a field of some object.
 //!
-//! Gathered by `accumulate`, resolved once, at the root, after name references. Which fields are looked at is configuration.
+//! Variables are collected from all kustomizations and expanded once, after name references are updated. Only the
+//! fields in the `varReference` configuration are expanded.
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 use serde::Deserialize;
 
-use super::budget::{Budget, weight};
-use super::collection::Collection;
+use super::budget::{NodeBudget, string_cost};
+use super::collection::ObjectCollection;
 use super::error::{Result, invalid, over_limit, unsupported};
-use super::field_path::{at, lookup, split};
-use super::field_spec::{Create, FieldSpec, descend};
-use super::field_write::Touched;
+use super::field_path::{lookup, node_at, split};
+use super::field_spec::{CreateMode, FieldSpec, descend};
+use super::field_write::SharedWrites;
 use super::id::{Gvk, Id};
 use super::node::{Node, Scalar, Style, Tag};
 use super::object::Object;
@@ -20,7 +21,7 @@ use super::object::Object;
 /// An entry of `vars`.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Variable {
+pub(super) struct VarEntry {
     name: String,
     objref: ObjectReference,
     fieldref: FieldReference,
@@ -60,8 +61,8 @@ impl ObjectReference {
     }
 }
 
-/// Adds variables to those that are known; a name that is known is an error.
-pub(super) fn merge(known: &mut Vec<Variable>, incoming: &[Variable]) -> Result<()> {
+/// Adds variables to `known`. A duplicate name is an error.
+pub(super) fn merge(known: &mut Vec<VarEntry>, incoming: &[VarEntry]) -> Result<()> {
     for variable in incoming {
         if known.iter().any(|other| other.name == variable.name) {
             return Err(invalid(format!("the variable `{}` is there twice", variable.name)));
@@ -71,29 +72,29 @@ pub(super) fn merge(known: &mut Vec<Variable>, incoming: &[Variable]) -> Result<
     Ok(())
 }
 
-/// Notes in the objects which variables refer to them.
-pub(super) fn refer(collection: &mut Collection, variables: &[Variable]) -> Result<()> {
+/// Records each variable in the object that it refers to, so that the link survives later renames.
+pub(super) fn bind_to_objects(collection: &mut ObjectCollection, variables: &[VarEntry]) -> Result<()> {
     for variable in variables {
         let id = variable.objref.id();
         let found = collection.matching_any_id(|other| {
-            let is_near = id.namespace.is_empty() || id.effective_namespace() == other.effective_namespace();
-            is_near && id.name == other.name && id.gvk == other.gvk
+            let is_in_namespace = id.namespace.is_empty() || id.effective_namespace() == other.effective_namespace();
+            is_in_namespace && id.name == other.name && id.gvk == other.gvk
         });
         match found.as_slice() {
             [] => {}
-            [at] => collection.objects[*at].variables.push(variable.name.clone()),
+            [index] => collection.objects[*index].variables.push(variable.name.clone()),
             _ => return Err(invalid(format!("the variable `{}` may mean several objects", variable.name))),
         }
     }
     Ok(())
 }
 
-/// Writes the values of all variables into the fields of the specs.
+/// Expands the variables in all fields that `specs` select.
 pub(super) fn resolve(
-    collection: &mut Collection,
-    variables: &[Variable],
+    collection: &mut ObjectCollection,
+    variables: &[VarEntry],
     specs: &[FieldSpec],
-    budget: &Budget<'_>,
+    budget: &NodeBudget<'_>,
 ) -> Result<()> {
     let mut values = Vec::new();
     for variable in variables {
@@ -103,26 +104,26 @@ pub(super) fn resolve(
         return Ok(());
     }
     let expander = Expander { values, budget };
-    collection.objects.iter_mut().try_for_each(|object| expander.object(object, specs))
+    collection.objects.iter_mut().try_for_each(|object| expander.expand_object(object, specs))
 }
 
-/// What takes the place of `$(NAME)`; lists and maps stand for nothing.
-type Held = Option<(String, Tag)>;
+/// The text and type of a variable's value. `None` for a list or a map, which leaves `$(NAME)` unexpanded.
+type VariableValue = Option<(String, Tag)>;
 
-impl Variable {
-    /// The value, from the first object the variable refers to.
-    fn value(&self, collection: &Collection) -> Result<Held> {
-        let missing = |what| invalid(format!("the variable `{}` names {what} that is not there", self.name));
+impl VarEntry {
+    /// Reads the value from the first object that the variable is bound to.
+    fn value(&self, collection: &ObjectCollection) -> Result<VariableValue> {
+        let missing = |subject| invalid(format!("the variable `{}` names {subject} that is not there", self.name));
         let object = collection.objects.iter().find(|object| object.variables.contains(&self.name));
         let object = object.ok_or_else(|| missing("an object"))?;
         let path = Some(self.fieldref.field_path.as_str()).filter(|path| !path.is_empty()).unwrap_or("metadata.name");
-        let address = lookup(&object.node, &indexed(split(path)))?;
-        let node = address.and_then(|address| at(&object.node, &address)).ok_or_else(|| missing("a field"))?;
+        let address = lookup(&object.node, &split_indices(split(path)))?;
+        let node = address.and_then(|address| node_at(&object.node, &address)).ok_or_else(|| missing("a field"))?;
         let Node::Scalar(scalar) = node else { return Ok(None) };
-        let odd = || unsupported(format!("the variable `{}` for a number that is not plain", self.name));
+        let unsupported_number = || unsupported(format!("the variable `{}` for a number that is not plain", self.name));
         Ok(Some(match scalar.tag {
-            Tag::Int => (scalar.value.parse::<i64>().map_err(|_| odd())?.to_string(), Tag::Int),
-            Tag::Float => return Err(odd()),
+            Tag::Int => (scalar.value.parse::<i64>().map_err(|_| unsupported_number())?.to_string(), Tag::Int),
+            Tag::Float => return Err(unsupported_number()),
             Tag::Bool => (scalar.value.to_ascii_lowercase(), Tag::Bool),
             _ => (scalar.value.to_string(), Tag::Str),
         }))
@@ -130,14 +131,14 @@ impl Variable {
 }
 
 /// Splits `name[0]` into field and index.
-fn indexed(parts: Vec<String>) -> Vec<String> {
+fn split_indices(parts: Vec<String>) -> Vec<String> {
     let mut out = Vec::with_capacity(parts.len());
     for part in parts {
-        let cut = part.strip_suffix(']').and_then(|rest| rest.rsplit_once('['));
-        match cut.filter(|(_, at)| !at.is_empty() && at.bytes().all(|byte| byte.is_ascii_digit())) {
-            Some((name, at)) => {
+        let name_and_index = part.strip_suffix(']').and_then(|rest| rest.rsplit_once('['));
+        match name_and_index.filter(|(_, index)| !index.is_empty() && index.bytes().all(|byte| byte.is_ascii_digit())) {
+            Some((name, index)) => {
                 out.extend(Some(name.to_owned()).filter(|name| !name.is_empty()));
-                out.push(at.to_owned());
+                out.push(index.to_owned());
             }
             None => out.push(part),
         }
@@ -145,54 +146,55 @@ fn indexed(parts: Vec<String>) -> Vec<String> {
     out
 }
 
-/// Writes values into fields.
 struct Expander<'a> {
     /// Values by name.
-    values: Vec<(&'a str, Held)>,
-    /// The bounds of the build.
-    budget: &'a Budget<'a>,
+    values: Vec<(&'a str, VariableValue)>,
+    budget: &'a NodeBudget<'a>,
 }
 
 impl Expander<'_> {
-    /// Expands the fields of an object.
-    fn object(&self, object: &mut Object, specs: &[FieldSpec]) -> Result<()> {
+    fn expand_object(&self, object: &mut Object, specs: &[FieldSpec]) -> Result<()> {
         let gvk = object.gvk();
-        for spec in specs.iter().filter(|spec| spec.is_for(&gvk)) {
-            let mut touched = Touched::default();
-            descend(&mut object.node, &spec.path, Create::Nothing, &mut |node| self.field(node, &mut touched))?;
-            touched.settle(&mut object.node);
+        for spec in specs.iter().filter(|spec| spec.applies_to(&gvk)) {
+            let mut shared_writes = SharedWrites::default();
+            descend(&mut object.node, &spec.path, CreateMode::Nothing, &mut |node| {
+                self.expand_field(node, &mut shared_writes)
+            })?;
+            shared_writes.propagate(&mut object.node);
         }
         Ok(())
     }
 
-    /// Expands one field: a text, or the texts of a list or map.
-    fn field(&self, node: &mut Node, touched: &mut Touched) -> Result<()> {
+    /// Expands a string, or the strings directly inside a list or a map.
+    fn expand_field(&self, node: &mut Node, shared_writes: &mut SharedWrites) -> Result<()> {
         match node {
-            Node::Scalar(scalar) if is_text(scalar) => self.scalar(scalar, touched),
+            Node::Scalar(scalar) if is_string(scalar) => self.expand_scalar(scalar, shared_writes),
             Node::Scalar(_) => Ok(()),
             Node::Map(map) => map.entries.iter_mut().try_for_each(|(key, value)| match value {
-                _ if !is_text(key) => Err(invalid(format!("the map key `{}` is not a string", key.value))),
-                Node::Scalar(scalar) if is_text(scalar) => self.scalar(scalar, touched),
+                _ if !is_string(key) => Err(invalid(format!("the map key `{}` is not a string", key.value))),
+                Node::Scalar(scalar) if is_string(scalar) => self.expand_scalar(scalar, shared_writes),
                 _ => Ok(()),
             }),
             Node::List(list) => list.items.iter_mut().try_for_each(|item| match item {
-                Node::Scalar(scalar) if is_text(scalar) => self.scalar(scalar, touched),
+                Node::Scalar(scalar) if is_string(scalar) => self.expand_scalar(scalar, shared_writes),
                 _ => Err(invalid("a list in which variables may stand holds more than strings")),
             }),
         }
     }
 
-    /// Expands one text; its style is lost on the way, also where it names no variable.
-    fn scalar(&self, scalar: &mut Scalar, touched: &mut Touched) -> Result<()> {
-        let (text, tag) = self.expanded(&scalar.value)?;
-        self.budget.take(weight(&text))?;
-        (scalar.value, scalar.tag, scalar.style) = (text.into(), tag, Style::Plain);
-        touched.note(scalar);
+    /// Expands one string. As in kustomize, it loses its style even if it contains no variable.
+    fn expand_scalar(&self, scalar: &mut Scalar, shared_writes: &mut SharedWrites) -> Result<()> {
+        let (text, tag) = self.expand_text(&scalar.value)?;
+        self.budget.take(string_cost(&text))?;
+        scalar.value = text.into();
+        scalar.tag = tag;
+        scalar.style = Style::Plain;
+        shared_writes.record(scalar);
         Ok(())
     }
 
-    /// Returns a text with values in place of names, and what it is then.
-    fn expanded(&self, text: &str) -> Result<(String, Tag)> {
+    /// Returns the expanded text and its type. Text that is exactly one reference gets the type of that variable.
+    fn expand_text(&self, text: &str) -> Result<(String, Tag)> {
         static REFERENCE: LazyLock<Regex> =
             LazyLock::new(|| Regex::new(r"(?s)\$(?:\(([^)]*)\)|(.))").expect("the pattern is constant"));
         let mut out = String::new();
@@ -201,16 +203,16 @@ impl Expander<'_> {
             let whole = found.get_match();
             out.push_str(&text[end..whole.start()]);
             end = whole.end();
-            let held = |name: &str| self.values.iter().find(|(known, _)| *known == name)?.1.as_ref();
-            match (found.get(1).map(|name| held(name.as_str())), found.get(2).map_or("", |letter| letter.as_str())) {
-                (Some(Some((value, tag))), _) if whole.len() == text.len() => return Ok((value.clone(), *tag)),
-                (Some(Some((value, _))), _) => out.push_str(value),
-                (None, "$") => out.push('$'),
-                (_, letter) if letter.is_ascii() => out.push_str(whole.as_str()),
-                // kustomize takes the first byte of the letter for a letter.
-                _ => {
-                    return Err(unsupported("`$` in front of a letter beyond ASCII where variables may stand"));
-                }
+
+            let variable = found.get(1).and_then(|name| self.values.iter().find(|(known, _)| *known == name.as_str()));
+            let after_dollar = found.get(2).map_or("", |character| character.as_str());
+            match variable.and_then(|(_, value)| value.as_ref()) {
+                Some((value, tag)) if whole.len() == text.len() => return Ok((value.clone(), *tag)),
+                Some((value, _)) => out.push_str(value),
+                None if after_dollar == "$" => out.push('$'),
+                None if after_dollar.is_ascii() => out.push_str(whole.as_str()),
+                // kustomize would corrupt the character by treating its first byte as a whole character.
+                None => return Err(unsupported("`$` in front of a letter beyond ASCII where variables may stand")),
             }
             if out.len() > self.budget.limits.file_bytes {
                 return Err(over_limit(format!("{} bytes in one text", self.budget.limits.file_bytes)));
@@ -221,8 +223,7 @@ impl Expander<'_> {
     }
 }
 
-/// Whether a scalar counts as text.
-fn is_text(scalar: &Scalar) -> bool {
+fn is_string(scalar: &Scalar) -> bool {
     matches!(scalar.tag, Tag::Str | Tag::None)
 }
 
@@ -234,7 +235,7 @@ mod tests {
     #[test]
     fn expands_as_kustomize_does() {
         let limits = Limits::default();
-        let budget = Budget::new(&limits);
+        let budget = NodeBudget::new(&limits);
         let values =
             vec![("A", Some(("a".to_owned(), Tag::Str))), ("N", Some(("8".to_owned(), Tag::Int))), ("M", None)];
         let expander = Expander { values, budget: &budget };
@@ -251,8 +252,8 @@ mod tests {
             ("x$(N)", "x8"),
             ("$(", "$("),
         ] {
-            assert_eq!(expander.expanded(text), Ok((expected.to_owned(), Tag::Str)), "{text}");
+            assert_eq!(expander.expand_text(text), Ok((expected.to_owned(), Tag::Str)), "{text}");
         }
-        assert_eq!(expander.expanded("$(N)"), Ok(("8".to_owned(), Tag::Int)));
+        assert_eq!(expander.expand_text("$(N)"), Ok(("8".to_owned(), Tag::Int)));
     }
 }

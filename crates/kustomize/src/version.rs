@@ -1,16 +1,16 @@
-//! Versions of kustomize whose output differs, and where a build came upon such a difference.
+//! The versions of kustomize that a build can imitate, and a record of the features on which they differ.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
-/// A version of kustomize. The versions between two of these print the same.
+/// A range of kustomize releases that produce the same output.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Version {
     /// 5.5 and 5.6.
     V5_6,
     /// 5.7.
     V5_7,
-    /// 5.8.0 and 5.8.1: what kubectl 1.35 to 1.37 and Flux 2.8 and 2.9 have built in.
+    /// 5.8.0 and 5.8.1, which kubectl 1.35 to 1.37 and Flux 2.8 and 2.9 embed.
     #[default]
     V5_8_1,
     /// 5.8.2 and 5.8.3.
@@ -21,7 +21,7 @@ impl Version {
     /// Every version, the oldest first.
     pub const ALL: [Self; 4] = [Self::V5_6, Self::V5_7, Self::V5_8_1, Self::V5_8_3];
 
-    /// Returns the version that prints what a release prints, such as `v5.8.1`.
+    /// Returns the range that contains a release such as `v5.8.1`.
     pub fn of_release(number: &str) -> Option<Self> {
         let mut parts = number.trim_start_matches('v').split('.').map(|part| part.parse::<u32>().ok());
         match (parts.next()??, parts.next()??, parts.next().flatten()) {
@@ -33,7 +33,7 @@ impl Version {
         }
     }
 
-    /// Returns the number of the newest release that prints this.
+    /// Returns the number of the newest release in this range.
     pub fn number(self) -> &'static str {
         match self {
             Self::V5_6 => "5.6.0",
@@ -44,24 +44,24 @@ impl Version {
     }
 }
 
-/// The version that a build follows.
-pub(super) struct Versions {
+/// The version that a build imitates, and the version-dependent features that its input has used.
+pub(super) struct VersionTracker {
     version: Version,
     differences: RefCell<BTreeSet<&'static str>>,
 }
 
-impl Versions {
+impl VersionTracker {
     pub(super) fn new(version: Version) -> Self {
         Self { version, differences: RefCell::default() }
     }
 
-    /// Returns whether the version does something that came with `since`. Ask only if the output depends on it: it is noted.
-    pub(super) fn has(&self, since: Version, what: &'static str) -> bool {
-        self.differences.borrow_mut().insert(what);
+    /// Returns whether the version is at least `since`, and records `feature`. Call it only if the output depends on it.
+    pub(super) fn supports(&self, since: Version, feature: &'static str) -> bool {
+        self.differences.borrow_mut().insert(feature);
         self.version >= since
     }
 
-    /// Returns what other versions do in another way.
+    /// Returns the recorded features.
     pub(super) fn into_differences(self) -> BTreeSet<&'static str> {
         self.differences.into_inner()
     }

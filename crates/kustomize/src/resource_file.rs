@@ -1,34 +1,33 @@
-//! From the bytes of a file to the trees of its objects.
+//! Parses a resource file into one YAML tree for each Kubernetes object.
 //!
-//! Documents in order, then the elements of `List` kinds after them; what has no kind or name is an error, as in
-//! kustomize. It knows nothing of folders or of who asked.
+//! As in kustomize, the items of `List` kinds come after all other documents, and each object needs a kind and a name.
 
 use std::collections::VecDeque;
 
 use serde_json::Value;
 
-use super::budget::Budget;
+use super::budget::NodeBudget;
 use super::documents;
 use super::error::{Result, invalid, over_limit, unsupported};
-use super::json::{self, Writing};
+use super::json::{self, RoundTrip};
 use super::node::Node;
 use super::parse;
 use super::resolve::Dialect;
 
 #[derive(Debug, Clone)]
-pub(super) struct Trees {
+pub(super) struct ParsedResources {
     /// The trees, in kustomize's order.
     pub(super) nodes: Vec<Node>,
-    /// Whether a comment may be a schema hint for merges.
-    pub(super) has_hint: bool,
+    /// Whether the file has a comment that kustomize may read as an inline schema for strategic merges.
+    pub(super) has_schema_comment: bool,
 }
 
 /// Returns the objects of a file.
-pub(super) fn trees(bytes: &[u8], budget: &Budget<'_>) -> Result<Trees> {
-    trees_of_text(&documents::text_of(bytes)?, budget)
+pub(super) fn parse_resources(bytes: &[u8], budget: &NodeBudget<'_>) -> Result<ParsedResources> {
+    parse_resource_text(&documents::decode_text(bytes)?, budget)
 }
 
-pub(super) fn trees_of_text(text: &str, budget: &Budget<'_>) -> Result<Trees> {
+pub(super) fn parse_resource_text(text: &str, budget: &NodeBudget<'_>) -> Result<ParsedResources> {
     if text.contains("internal.config.kubernetes.io/previous") {
         return Err(unsupported("an object with notes of earlier names"));
     }
@@ -36,24 +35,24 @@ pub(super) fn trees_of_text(text: &str, budget: &Budget<'_>) -> Result<Trees> {
     let mut nodes = Vec::new();
     for document in &documents {
         if let Some(node) = parse::document(document, Dialect::V3, true, budget)? {
-            take_document(node, documents.len() == 1, &mut nodes)?;
+            add_document(node, documents.len() == 1, &mut nodes)?;
         }
     }
     nodes.iter().try_for_each(check_metadata)?;
-    Ok(Trees { nodes: inline_lists(nodes, budget)?, has_hint: has_hint(text) })
+    Ok(ParsedResources { nodes: flatten_lists(nodes, budget)?, has_schema_comment: has_schema_comment(text) })
 }
 
-/// Whether a comment holds a JSON object in one line.
-fn has_hint(text: &str) -> bool {
-    text.match_indices('#').any(|(at, _)| {
-        let comment = text[at..].split('\n').next().unwrap_or_default();
+/// Whether a comment consists of a JSON object, which is the form of an inline schema.
+fn has_schema_comment(text: &str) -> bool {
+    text.match_indices('#').any(|(index, _)| {
+        let comment = text[index..].split('\n').next().unwrap_or_default();
         let comment = comment.trim_start_matches('#').trim();
         comment.starts_with('{') && serde_json::from_str::<Value>(comment).is_ok()
     })
 }
 
-/// Takes a document unless it is empty; a lone `List` is unwrapped at once, before its elements are looked at.
-fn take_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<()> {
+/// Adds a document to `nodes` unless it is empty. If the only document of a file is a `List`, adds its items instead.
+fn add_document(mut node: Node, is_only: bool, nodes: &mut Vec<Node>) -> Result<()> {
     let is_unwrapped = is_only && (node.get("items").is_some() || node.get("functionConfig").is_some());
     match node.get("kind").map_or("", Node::text) {
         "ResourceList" if is_unwrapped => return Err(unsupported("kind `ResourceList`")),
@@ -82,8 +81,8 @@ pub(super) fn check_metadata(node: &Node) -> Result<()> {
     Ok(())
 }
 
-/// Replaces list objects by their elements, put after everything else.
-fn inline_lists(nodes: Vec<Node>, budget: &Budget<'_>) -> Result<Vec<Node>> {
+/// Replaces list objects with their items, which go after all other objects.
+fn flatten_lists(nodes: Vec<Node>, budget: &NodeBudget<'_>) -> Result<Vec<Node>> {
     let mut queue = VecDeque::from(nodes);
     let mut out = Vec::new();
     while let Some(node) = queue.pop_front() {
@@ -91,20 +90,20 @@ fn inline_lists(nodes: Vec<Node>, budget: &Budget<'_>) -> Result<Vec<Node>> {
             out.push(node);
             continue;
         }
-        // The elements go through JSON, which is why folded blocks are left alone here.
-        match json::of_node(&node, Writing::Skipped)?.get("items") {
+        // kustomize converts the items directly to JSON, so their folded blocks do not change.
+        match json::from_node(&node, RoundTrip::Skipped)?.get("items") {
             None => out.push(node),
             Some(Value::Null) => {}
             Some(Value::Array(items)) => {
                 let mut elements = Vec::new();
                 for item in items.iter().filter(|item| !item.is_null()) {
-                    take_document(json::to_node(item), true, &mut elements)?;
+                    add_document(json::to_node(item), true, &mut elements)?;
                 }
                 elements.iter().try_for_each(check_metadata)?;
                 queue.extend(elements);
             }
             Some(other) => {
-                return Err(invalid(format!("`items` is {}, not a list", json::kind_word(other))));
+                return Err(invalid(format!("`items` is {}, not a list", json::type_name(other))));
             }
         }
         if queue.len() + out.len() > budget.limits.objects {

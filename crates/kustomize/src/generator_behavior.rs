@@ -1,0 +1,86 @@
+//! Applies the `behavior` of a generator: adds the generated object, or merges with or replaces an existing one.
+//!
+//! Generated values may be secret, so error messages never include them.
+
+use std::sync::Arc;
+
+use super::collection::ObjectCollection;
+use super::error::{Result, invalid};
+use super::generator::base64_lines;
+use super::node::{Node, Scalar};
+use super::object::{NEEDS_HASH, Object, StringMap, string_map_node};
+use super::version::{Version, VersionTracker};
+
+/// Adds a generated object to the collection. `behavior` is `create`, `merge` or `replace`.
+pub(super) fn add_generated(
+    behavior: &str,
+    collection: &mut ObjectCollection,
+    mut object: Object,
+    limit: usize,
+    versions: &VersionTracker,
+) -> Result<()> {
+    let id = object.id();
+    let is_created = behavior == "create";
+    match collection.find_indexed_by_id(&id).as_slice() {
+        [] if is_created => collection.append(vec![object], limit),
+        [] => Err(invalid(format!("`{id}` is not there, so nothing can be merged or replaced"))),
+        [_] if is_created => Err(invalid(format!("`{id}` is there: `behavior` must be merge or replace"))),
+        [index] => {
+            let old = &mut collection.objects[*index];
+            inherit_metadata(&mut object, old)?;
+            if behavior == "merge" {
+                let mut data = read_data(old, "data");
+                let string_data =
+                    if object.kind() == "Secret" { read_data(old, "stringData") } else { StringMap::default() };
+                if !string_data.is_empty()
+                    && versions.supports(Version::V5_8_3, "`stringData` of a Secret that is merged")
+                {
+                    data.extend(string_data.into_iter().map(|(key, text)| (key, base64_lines(text.as_bytes()).into())));
+                }
+                merge_data(&mut object, data, "data");
+                merge_data(&mut object, read_data(old, "binaryData"), "binaryData");
+            }
+            if !object.id().equals(&old.id()) {
+                return Err(invalid(format!("`{id}` has become another kind")));
+            }
+            object.variables = std::mem::take(&mut old.variables);
+            *old = object;
+            Ok(())
+        }
+        _ => Err(invalid(format!("several objects may be meant by `{id}`"))),
+    }
+}
+
+/// Copies the metadata of `old` to its replacement. The new labels and annotations win, except for build annotations.
+fn inherit_metadata(object: &mut Object, old: &Object) -> Result<()> {
+    let mut labels = old.metadata_map("labels");
+    labels.extend(object.metadata_map("labels"));
+    object.set_metadata_map("labels", &labels)?;
+    let new_annotations = object.metadata_map("annotations");
+    let mut merged = old.metadata_map("annotations");
+    merged.retain(|key, _| &**key != NEEDS_HASH || new_annotations.contains_key(key));
+    merged.extend(new_annotations.into_iter().filter(|(key, _)| !Object::is_build_annotation(key)));
+    object.set_metadata_map("annotations", &merged)?;
+    object.set_name(old.name())?;
+    object.set_namespace(old.namespace())
+}
+
+/// Returns a top-level map such as `data`. Null values become empty strings.
+fn read_data(object: &Object, field: &str) -> StringMap {
+    let map = object.node.get(field).and_then(Node::as_map);
+    let entry = |(key, value): &(Scalar, Node)| {
+        (Arc::clone(&key.value), Arc::from(if value.is_null() { "" } else { value.text() }))
+    };
+    map.map(|map| map.entries.iter().map(entry).collect()).unwrap_or_default()
+}
+
+/// Sets `field` to the old entries in `merged` plus the object's own entries, which win.
+fn merge_data(object: &mut Object, mut merged: StringMap, field: &str) {
+    merged.extend(read_data(object, field));
+    if let Some(map) = object.node.as_map_mut() {
+        map.remove(field);
+        if !merged.is_empty() {
+            map.push(field, string_map_node(&merged));
+        }
+    }
+}
