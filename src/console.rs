@@ -8,6 +8,7 @@ use anstream::{AutoStream, ColorChoice};
 use owo_colors::OwoColorize as _;
 
 use crate::cli::Color;
+use crate::report::{Style, StyledText};
 
 /// How many characters of a progress text a terminal shows.
 const PROGRESS: usize = 100;
@@ -137,23 +138,17 @@ pub fn verbose(line: &str) {
     drop(stream.write_all(format!("{clear}{line}\n").as_bytes()));
 }
 
-/// Returns a report in which the lines that a difference adds or removes, and the words that mark a finding, have a colour. No
-/// meaning depends on it; [`Console::answer`] removes it if it is not wanted.
-pub fn painted(text: &str, sign_column: usize) -> String {
-    let paint = |line: &str| {
-        let start = line.find(|c| c != ' ').unwrap_or_default();
-        let (indent, rest) = line.split_at(start);
-        let (word, after) = rest.split_at(rest.find([' ', ':', ',', '\n']).unwrap_or(rest.len()));
-        match (start == sign_column, rest.trim_end_matches('\n'), word) {
-            (true, body, _) if body.starts_with('+') => format!("{indent}{}{}", body.green(), &rest[body.len()..]),
-            (true, body, _) if body.starts_with('-') => format!("{indent}{}{}", body.red(), &rest[body.len()..]),
-            (_, _, "refused" | "Refused" | "failed") => format!("{indent}{}{after}", word.red()),
-            (_, _, "warning") => format!("{indent}{}{after}", word.yellow()),
-            (_, _, "hint" | "Next") => format!("{indent}{}{after}", word.cyan()),
-            _ => line.to_owned(),
-        }
-    };
-    text.split_inclusive('\n').map(paint).collect()
+/// Returns the text with ANSI colours. The console strips them if they are not wanted.
+pub fn painted(text: &StyledText) -> String {
+    let spans = text.spans().map(|(style, span)| match style {
+        Style::Plain => span.to_owned(),
+        Style::Added => span.green().to_string(),
+        Style::Removed | Style::Error => span.red().to_string(),
+        Style::Warning => span.yellow().to_string(),
+        Style::Hint => span.cyan().to_string(),
+    });
+
+    spans.collect()
 }
 
 /// Returns whether a person is at a terminal. A pipeline may have one too, with nobody there.
@@ -167,13 +162,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn paints_differences_and_marks_and_changes_no_word() {
-        let text = "1 object changes\n  + a\n  -b\n    - c\n  warning  d\nhint: e\nspec: f\n";
-        let shown = painted(text, 2);
-        let green = "  \u{1b}[32m+ a\u{1b}[39m\n";
-        let red = "  \u{1b}[31m-b\u{1b}[39m\n";
-        let rest = "  \u{1b}[33mwarning\u{1b}[39m  d\n\u{1b}[36mhint\u{1b}[39m: e\nspec: f\n";
-        assert_eq!(shown, format!("1 object changes\n{green}{red}    - c\n{rest}"));
-        assert_eq!(anstream::adapter::strip_str(&shown).to_string(), text);
+    fn colours_follow_the_style_and_not_the_words() {
+        let mut text = StyledText::plain("warning ".to_owned());
+        text.push(Style::Added, "+ a");
+
+        assert_eq!(painted(&text), "warning \u{1b}[32m+ a\u{1b}[39m");
     }
 }

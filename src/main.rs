@@ -57,7 +57,7 @@ fn main() -> ExitCode {
 
 /// Returns the text of an answer, a report with colours. The console removes them if none are wanted.
 fn shown(answer: &commands::Answer) -> String {
-    if answer.is_report { painted(&answer.text, report::SIGN_COLUMN) } else { answer.text.clone() }
+    answer.styled.as_ref().map_or_else(|| answer.text.clone(), painted)
 }
 
 /// Prints help, the version, or why the command line cannot be used; the latter also as JSON, if that is asked for.

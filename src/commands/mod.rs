@@ -27,7 +27,7 @@ use jiff::Timestamp;
 
 use crate::cli::{Cli, Format, Verb};
 use crate::failure::usage;
-use crate::report::Report;
+use crate::report::{Report, StyledText};
 use crate::suggestion::Hint;
 
 /// Ends a screen in an answer: a terminal waits there.
@@ -40,8 +40,8 @@ pub struct Answer {
     pub text: String,
     /// The exit code.
     pub code: u8,
-    /// Whether it is a report for people, in which a terminal colours differences and warnings.
-    pub is_report: bool,
+    /// The same text with styles, if it is a report for a terminal.
+    pub styled: Option<StyledText>,
     /// For stderr: what went wrong although there is an answer.
     pub failure: Option<crate::failure::Failure>,
     /// For stderr: what a person has to know of an answer whose text has no room for it.
@@ -51,17 +51,20 @@ pub struct Answer {
 impl Answer {
     /// Returns an answer of a run that did what it should.
     pub(crate) fn done(text: String) -> Self {
-        Self { text, code: 0, is_report: false, failure: None, notes: Vec::new() }
+        Self { text, code: 0, styled: None, failure: None, notes: Vec::new() }
     }
 
     /// Returns a report in the form that was asked for.
     pub(crate) fn of(report: &impl Report, format: Format) -> Self {
-        let text = match format {
-            Format::Text | Format::Details => report.text(format == Format::Details),
-            Format::Markdown => report.markdown(usize::MAX),
-            Format::Json => report.json(),
-        };
-        Self { is_report: matches!(format, Format::Text | Format::Details), ..Self::done(text) }
+        match format {
+            Format::Text | Format::Details => {
+                let styled = report.styled_text(format == Format::Details);
+                let text = styled.to_string();
+                Self { styled: Some(styled), ..Self::done(text) }
+            }
+            Format::Markdown => Self::done(report.markdown(usize::MAX)),
+            Format::Json => Self::done(report.json()),
+        }
     }
 
     /// Says that something that was asked for beside the answer did not come about.

@@ -1,21 +1,22 @@
-//! Failures: their kinds, the hint that mends them, the exit codes that scripts depend on.
-//! Any room may make one; only `main` and `report` print one.
+//! Errors that the user can fix, with their hints and exit codes.
 
 use crate::suggestion::Hint;
 
-/// Who has to act, and so the exit code.
+/// The category of a failure, which decides the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: FailureKind
 pub enum Kind {
-    /// The command line cannot be used as typed: exit 2.
+    /// The command line is invalid.
     Usage,
-    /// The input is refused (config, repository, unsafe plan): exit 3.
+    /// The configuration or the repository is invalid, or the plan is unsafe.
     Refused,
-    /// An outside system failed or could not be read (git, a program, a forge): exit 4.
+    /// An external system failed, such as Git, the API server or the forge.
+    // RENAME: External
     Outside,
 }
 
 impl Kind {
-    /// Returns the exit code of docs/architecture.md "Errors".
+    /// Returns the exit code, as listed in `docs/command-line.md`.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Usage => 2,
@@ -27,15 +28,14 @@ impl Kind {
 
 words!(Kind: Usage "usage", Refused "refused", Outside "outside");
 
-/// A failure that a person can mend: the fact, and at most one hint that can be typed.
+/// An error with an exit code and an optional hint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{fact}")]
 pub struct Failure {
-    /// Decides the exit code.
     pub kind: Kind,
-    /// The fact: lower case, the thing in backticks, no final stop.
+    /// The message, in lower case, with names in backticks and no full stop.
+    // RENAME: message
     pub fact: String,
-    /// A command or a field that mends it.
     pub hint: Option<Hint>,
 }
 
@@ -45,7 +45,6 @@ impl Failure {
         self.hint.as_ref().map(Hint::to_string)
     }
 
-    /// Returns the failure with its hint.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
@@ -53,22 +52,20 @@ impl Failure {
     }
 }
 
-/// Returns a refusal of the input (exit 3).
 pub fn refused(fact: impl Into<String>) -> Failure {
     Failure { kind: Kind::Refused, fact: fact.into(), hint: None }
 }
 
-/// Returns a failure of something outside (exit 4).
+// RENAME: external
 pub fn outside(fact: impl Into<String>) -> Failure {
     Failure { kind: Kind::Outside, fact: fact.into(), hint: None }
 }
 
-/// Returns a refusal of the command line (exit 2).
 pub fn usage(fact: impl Into<String>) -> Failure {
     Failure { kind: Kind::Usage, fact: fact.into(), hint: None }
 }
 
-/// Returns the kind of an error: that of the outermost failure in its chain, else that something outside failed.
+/// Returns the kind of the outermost [`Failure`] in the chain. Any other error counts as external.
 pub fn kind_of(error: &anyhow::Error) -> Kind {
     failures(error).next().map_or(Kind::Outside, |failure| failure.kind)
 }

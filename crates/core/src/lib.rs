@@ -1,18 +1,23 @@
-//! What leeward decides. Nothing here reaches a network, a disk, Git or a clock.
+//! The decisions of leeward, as pure functions. This crate does not use the network, files, Git or a clock.
 //!
-//! Data goes one way: `Evidence → Diagnosis → Plan → Overlay → Preview → Verdict`. In reading order:
-//! [`model`] the words · [`kustomize`] files → objects · [`discovery`] a tree → roots and clusters · [`diagnose`] evidence → cause ·
-//! [`plan`] what has to change, and every guard · [`render`] plan → files · [`preview`] Git and live → what the controller will do ·
-//! [`verify`] what was applied → a verdict · [`backups`] what is still there, and until when · [`publish`] how new keys
-//! come into a Secret · [`report`] what a person reads.
-//! [`redact`] keeps secrets out of all of it.
+//! The modules follow an incident from start to end:
+//!
+//! 1. [`discovery`] finds the database clusters in a Git tree, and [`fleet`] matches them with live objects.
+//! 2. [`diagnose`] finds the cause of failed backups.
+//! 3. [`plan`] computes the change and checks that it is safe.
+//! 4. [`render`] turns the plan into a Kustomize overlay.
+//! 5. [`preview`] predicts what Flux or Argo CD will do with the overlay.
+//! 6. [`verify`] decides whether backups work again.
+//! 7. [`lifecycle`] picks the next step.
+//!
+//! [`model`] has the shared types, [`report`] formats the results, and [`redact`] removes secrets from them.
 
-/// Gives each variant of an enum the word that reports use.
+/// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]
 macro_rules! words {
     ($type:ident: $($variant:ident $word:literal),+) => {
         impl $type {
-            /// Returns the word that reports use.
+            /// Returns the name that reports use.
             pub fn word(self) -> &'static str {
                 match self { $(Self::$variant => $word),+ }
             }

@@ -1,5 +1,6 @@
-//! The backups of a cluster for people: first what keeps a storage that nothing writes to, then each backup, and until when it
-//! stays. A day that hangs on runs to come is called an estimate. Or the script that copies them.
+//! The report of `leeward backups`: the backups of a cluster, and how long each one is kept.
+//!
+//! Storages that are no longer written to come first, because their backups block a cleanup.
 
 use std::collections::BTreeSet;
 
@@ -7,14 +8,14 @@ use jiff::Timestamp;
 use serde::Serialize;
 
 use super::clock::lasting;
-use super::text::{Page, counted};
-use super::{Report, next_step};
+use super::phrases::counted;
+use super::writer::TextWriter;
+use super::{Report, StyledText, next_step};
 use crate::backups::{HeldBackup, Kept};
 use crate::suggestion::Hint;
 use crate::verify::size;
 
-/// The heads of the table.
-const HEADS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS UNTIL"];
+const HEADERS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS UNTIL"];
 
 /// The backups of a cluster.
 #[derive(Debug, Clone, Serialize)]
@@ -28,11 +29,10 @@ pub struct BackupsReport {
     pub storages: Vec<StorageLine>,
     /// The backups, the oldest first.
     pub backups: Vec<HeldLine>,
-    /// What could not be read, and why.
+    /// The errors of reads that failed.
     pub trouble: Vec<String>,
-    /// The script that copies them, where that was asked for.
+    /// The script for `--copy-to`. It replaces the text output.
     pub script: Option<String>,
-    /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
 }
@@ -45,16 +45,21 @@ pub struct StorageLine {
     pub is_used: bool,
     /// How many Backups need it.
     pub backups: usize,
-    /// How many of them stay until somebody deletes them.
+    /// The number of those that stay until a user deletes them.
+    #[serde(rename = "for_somebody")]
+    // RENAME: kept_indefinitely
     pub for_somebody: usize,
-    /// When retention deletes the last of the others: an estimate.
+    /// The estimated time at which retention deletes the last of the others.
+    #[serde(rename = "about")]
+    // RENAME: estimated_deletion
     pub about: Option<Timestamp>,
     /// The Secrets that these Backups need.
     pub secrets: BTreeSet<String>,
 }
 
-/// A backup.
+/// A backup and its retention.
 #[derive(Debug, Clone, Serialize)]
+// RENAME: RetainedBackupLine
 pub struct HeldLine {
     pub name: String,
     pub storage: String,
@@ -64,24 +69,27 @@ pub struct HeldLine {
     pub created: Option<Timestamp>,
     pub completed: Option<Timestamp>,
     pub destination: String,
-    /// What all its objects take; null where nobody listed them.
+    /// The total size of its objects; null if the storage was not listed.
     pub bytes: Option<u64>,
     /// The reason why it is kept: `retention`, `on-demand`, `failed`, `schedule-gone`, `no-limit`, `legacy-labels`, `unfinished`, `deleting`.
     pub kept: &'static str,
-    /// After how many more good backups of its schedule retention deletes it.
+    /// The number of further successful runs of its schedule after which retention deletes it.
     pub runs_left: Option<u64>,
-    /// When that is, if every run succeeds: an estimate.
+    /// The time of that deletion, assuming that every run succeeds.
+    #[serde(rename = "about")]
+    // RENAME: estimated_deletion
     pub about: Option<Timestamp>,
-    /// Whether its data stays when the object goes.
+    /// Whether its data stays in the storage when the Backup object is deleted.
     pub leaves_data: bool,
-    /// The same for people.
+    /// The text of the column `STAYS UNTIL`.
     #[serde(skip)]
     pub until: String,
 }
 
 impl HeldLine {
-    pub fn of(held: &HeldBackup, bytes: Option<u64>) -> Self {
-        let backup = &held.backup;
+    // RENAME: new
+    pub fn of(retained: &HeldBackup, bytes: Option<u64>) -> Self {
+        let backup = &retained.backup;
         Self {
             name: backup.meta.name.clone(),
             storage: backup.storage.clone(),
@@ -91,55 +99,58 @@ impl HeldLine {
             completed: backup.completed,
             destination: backup.destination.clone(),
             bytes,
-            kept: held.kept.word(),
-            runs_left: held.runs_left,
-            about: held.about,
-            leaves_data: held.leaves_data,
-            until: until(held),
+            kept: retained.kept.word(),
+            runs_left: retained.runs_left,
+            about: retained.about,
+            leaves_data: retained.leaves_data,
+            until: describe_retention(retained),
         }
     }
 }
 
 impl StorageLine {
-    /// Returns a storage with the backups that are on it.
-    pub fn of(name: &str, is_used: bool, held: &[HeldBackup]) -> Self {
-        let own: Vec<&HeldBackup> = held.iter().filter(|held| held.backup.storage == name).collect();
+    /// Summarizes the backups on the storage `name`.
+    // RENAME: new
+    pub fn of(name: &str, is_used: bool, retained: &[HeldBackup]) -> Self {
+        let on_storage: Vec<&HeldBackup> = retained.iter().filter(|retained| retained.backup.storage == name).collect();
         Self {
             name: name.to_owned(),
             is_used,
-            backups: own.len(),
-            for_somebody: own.iter().filter(|held| held.kept.is_for_somebody()).count(),
-            about: own.iter().filter_map(|held| held.about).max(),
-            secrets: own.iter().flat_map(|held| held.secrets.clone()).collect(),
+            backups: on_storage.len(),
+            for_somebody: on_storage.iter().filter(|retained| retained.kept.is_for_somebody()).count(),
+            about: on_storage.iter().filter_map(|retained| retained.about).max(),
+            secrets: on_storage.iter().flat_map(|retained| retained.secrets.clone()).collect(),
         }
     }
 
-    /// Says what still keeps a storage.
-    fn said(&self) -> String {
-        let pruned = self.backups - self.for_somebody;
-        let by = self.about.map(|at| format!(", the last about {}", day(at))).unwrap_or_default();
-        let parts = [
-            (self.for_somebody > 0)
-                .then(|| counted(self.for_somebody, "stays until you delete it", "stay until you delete them")),
-            (pruned > 0).then(|| counted(pruned, "goes by itself", "go by themselves") + &by),
-        ];
-        let parts: Vec<String> = parts.into_iter().flatten().collect();
+    /// Explains why a storage that is no longer written to is still needed.
+    fn describe_remaining_backups(&self) -> String {
+        let mut parts = Vec::new();
+        if self.for_somebody > 0 {
+            parts.push(counted(self.for_somebody, "stays until you delete it", "stay until you delete them"));
+        }
+
+        let expiring = self.backups - self.for_somebody;
+        if expiring > 0 {
+            let last_day = self.about.map(|time| format!(", the last about {}", format_day(time))).unwrap_or_default();
+            parts.push(counted(expiring, "goes by itself", "go by themselves") + &last_day);
+        }
+
         let backups = counted(self.backups, "backup needs it", "backups need it");
         format!("{}: nothing writes there any more. {backups}: {}", self.name, parts.join(", "))
     }
 }
 
-/// Returns a day: more would be more than an estimate is worth.
-fn day(at: Timestamp) -> String {
-    at.strftime("%Y-%m-%d").to_string()
+/// Formats an estimate as a date. A time of day would suggest too much precision.
+fn format_day(time: Timestamp) -> String {
+    time.strftime("%Y-%m-%d").to_string()
 }
 
-/// Says until when a backup stays.
-fn until(held: &HeldBackup) -> String {
-    let schedule = held.backup.schedule.as_deref().filter(|name| !name.is_empty()).unwrap_or("its schedule");
-    let ends = match (held.kept, held.runs_left, held.about) {
+fn describe_retention(retained: &HeldBackup) -> String {
+    let schedule = retained.backup.schedule.as_deref().filter(|name| !name.is_empty()).unwrap_or("its schedule");
+    let description = match (retained.kept, retained.runs_left, retained.about) {
         (Kept::Retention, Some(0), _) => format!("retention of {schedule} deletes it now"),
-        (Kept::Retention, _, Some(at)) => format!("about {}, by retention of {schedule}", day(at)),
+        (Kept::Retention, _, Some(time)) => format!("about {}, by retention of {schedule}", format_day(time)),
         (Kept::Retention, runs, None) => {
             format!("{} of {schedule}", counted(runs.unwrap_or_default(), "more good backup", "more good backups"))
         }
@@ -151,8 +162,8 @@ fn until(held: &HeldBackup) -> String {
         (Kept::LegacyLabels, ..) => "you delete it: retention ignores its old labels".to_owned(),
         (Kept::NoLimit, ..) => format!("you delete it: {schedule} keeps all"),
     };
-    let is_pruned = held.kept == Kept::Retention && held.leaves_data;
-    if is_pruned { format!("{ends}; its data stays") } else { ends }
+    let keeps_data = retained.kept == Kept::Retention && retained.leaves_data;
+    if keeps_data { format!("{description}; its data stays") } else { description }
 }
 
 impl Report for BackupsReport {
@@ -162,18 +173,18 @@ impl Report for BackupsReport {
         format!("Backups of {}", self.cluster)
     }
 
-    fn text(&self, _: bool) -> String {
+    fn styled_text(&self, _: bool) -> StyledText {
         if let Some(script) = &self.script {
-            return script.clone();
+            return StyledText::plain(script.clone());
         }
-        let mut page = Page::default();
+        let mut writer = TextWriter::default();
         if self.backups.is_empty() {
-            page.line(&format!("No backup of {} on {}.", self.cluster, self.live));
+            writer.line(&format!("No backup of {} on {}.", self.cluster, self.live));
         }
         for storage in self.storages.iter().filter(|storage| !storage.is_used) {
-            page.sentence(&storage.said());
+            writer.sentence(&storage.describe_remaining_backups());
         }
-        let age = |line: &HeldLine| line.created.map(|at| lasting(self.at.duration_since(at).as_secs()));
+        let age = |line: &HeldLine| line.created.map(|time| lasting(self.at.duration_since(time).as_secs()));
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
         let row = |line: &HeldLine| {
             let name = line.name.clone();
@@ -182,12 +193,11 @@ impl Report for BackupsReport {
             vec![name, storage, state, or_dash(age(line)), or_dash(line.bytes.map(size)), line.until.clone()]
         };
         if !self.backups.is_empty() {
-            page.table(&HEADS, self.backups.iter().map(row));
+            writer.table(&HEADERS, self.backups.iter().map(row));
         }
-        page.label = "";
-        page.rows("unchecked", &self.trouble);
-        page.next(&self.next);
-        page.text
+        writer.rows("unchecked", &self.trouble);
+        writer.next(&self.next);
+        writer.finish()
     }
 }
 
@@ -199,24 +209,24 @@ mod tests {
     use crate::model::observed::BackupObject;
 
     #[test]
-    fn says_of_each_backup_until_when_it_stays_and_calls_no_estimate_a_date() {
-        let said = |kept, runs_left, about: Option<&str>, leaves_data| {
+    fn describes_how_long_each_backup_is_kept() {
+        let describe = |kept, runs_left, about: Option<&str>, leaves_data| {
             let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily"});
             let backup = BackupObject::read(&json!({"metadata": {"name": "b", "labels": labels}}));
             let about = about.map(|at| at.parse().unwrap());
-            until(&HeldBackup { backup, kept, runs_left, about, leaves_data, secrets: Vec::new() })
+            describe_retention(&HeldBackup { backup, kept, runs_left, about, leaves_data, secrets: Vec::new() })
         };
         let day = Some("2026-11-23T03:00:00Z");
-        assert_eq!(said(Kept::Retention, Some(1), day, false), "about 2026-11-23, by retention of daily");
+        assert_eq!(describe(Kept::Retention, Some(1), day, false), "about 2026-11-23, by retention of daily");
         assert_eq!(
-            said(Kept::Retention, Some(1), day, true),
+            describe(Kept::Retention, Some(1), day, true),
             "about 2026-11-23, by retention of daily; its data stays"
         );
-        assert_eq!(said(Kept::Retention, Some(2), None, false), "2 more good backups of daily");
-        assert_eq!(said(Kept::Retention, Some(0), day, false), "retention of daily deletes it now");
-        assert_eq!(said(Kept::ScheduleGone, None, None, true), "you delete it: daily is no schedule any more");
-        assert_eq!(said(Kept::NoLimit, None, None, false), "you delete it: daily keeps all");
-        assert_eq!(said(Kept::Deleting, None, None, false), "being deleted; needs its storage for that");
-        assert_eq!(said(Kept::Unfinished, None, None, false), "not finished");
+        assert_eq!(describe(Kept::Retention, Some(2), None, false), "2 more good backups of daily");
+        assert_eq!(describe(Kept::Retention, Some(0), day, false), "retention of daily deletes it now");
+        assert_eq!(describe(Kept::ScheduleGone, None, None, true), "you delete it: daily is no schedule any more");
+        assert_eq!(describe(Kept::NoLimit, None, None, false), "you delete it: daily keeps all");
+        assert_eq!(describe(Kept::Deleting, None, None, false), "being deleted; needs its storage for that");
+        assert_eq!(describe(Kept::Unfinished, None, None, false), "not finished");
     }
 }

@@ -1,5 +1,6 @@
-//! The risk clock for people: what is at risk, what was missed, until when; then what is not known or only assumed. Only says
-//! what [`crate::diagnose::clock`] found.
+//! Formats the risk clock: how much data a cluster could lose now, and when it gets worse.
+//!
+//! [`crate::diagnose::clock`] computes the values.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +8,8 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::text::{Page, counted, names};
+use super::phrases::{counted, names};
+use super::writer::{TextWriter, WARNING};
 use crate::diagnose::clock::{ClockFrom, FirstLoss, Good, PitrState, Restorable, RiskClock, ScheduleClock};
 
 const NO_BACKUP: &str = "all data: there is no usable backup";
@@ -22,17 +24,19 @@ pub struct ClockReport {
 }
 
 impl ClockReport {
+    // RENAME: new
     pub fn of(clock: &RiskClock, cluster: &str) -> Self {
         Self { cluster: cluster.to_owned(), clock: clock.clone() }
     }
 }
 
-/// Returns a time to the minute.
+// RENAME: format_time
 pub(super) fn minute(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d %H:%M UTC").to_string()
 }
 
 /// Returns a duration in its two largest units: `3 d 7 h`, `7 h 12 min`, `41 min`.
+// RENAME: format_duration
 pub fn lasting(seconds: i64) -> String {
     let minutes = seconds.max(0) / 60;
     match (minutes / 1440, minutes / 60 % 24, minutes % 60) {
@@ -45,65 +49,68 @@ pub fn lasting(seconds: i64) -> String {
     }
 }
 
-/// Returns the clock in lines: what each is about, and a sentence.
+/// Returns every value of the clock as a `topic: sentence` line.
+// RENAME: detail_lines
 pub(super) fn lines(report: &ClockReport) -> Vec<String> {
     let clock = &report.clock;
-    let mut said: Vec<(&str, String)> = Vec::new();
-    said.extend(act_before(clock).map(|text| ("act before", text)));
-    said.extend(at_risk(clock).map(|text| ("at risk now", text)));
-    said.extend(newest(clock).map(|text| ("newest backup", text)));
-    said.push(("point in time", point_in_time(clock)));
-    said.extend(clock.schedules.iter().filter_map(missed).map(|text| ("missed", text)));
-    let due = |line: &ScheduleClock| Some(format!("`{}` {}", line.name, minute(line.next?)));
-    let due: Vec<String> = clock.schedules.iter().filter_map(due).collect();
-    said.extend((!due.is_empty()).then(|| ("due next", due.join(", "))));
-    said.extend(clock.warnings.iter().map(|text| ("warning", text.clone())));
+    let mut entries: Vec<(&str, String)> = Vec::new();
+    entries.extend(describe_deadline(clock).map(|text| ("act before", text)));
+    entries.extend(describe_risk(clock).map(|text| ("at risk now", text)));
+    entries.extend(describe_newest_backup(clock).map(|text| ("newest backup", text)));
+    entries.push(("point in time", describe_pitr(clock)));
+    entries.extend(clock.schedules.iter().filter_map(describe_missed_runs).map(|text| ("missed", text)));
+    let next_run = |schedule: &ScheduleClock| Some(format!("`{}` {}", schedule.name, minute(schedule.next?)));
+    let next_runs: Vec<String> = clock.schedules.iter().filter_map(next_run).collect();
+    if !next_runs.is_empty() {
+        entries.push(("due next", next_runs.join(", ")));
+    }
+    entries.extend(clock.warnings.iter().map(|text| ("warning", text.clone())));
     if !clock.being_deleted.is_empty() {
-        said.push((
+        entries.push((
             "being deleted",
             format!("{}: the data is lost once the storage answers", names(&clock.being_deleted)),
         ));
     }
     if clock.schedules.iter().any(|schedule| schedule.keeps.is_some()) {
         let retention = "deletes nothing while backups fail";
-        said.push(("retention", retention.to_owned()));
+        entries.push(("retention", retention.to_owned()));
     }
-    said.extend(lifecycle(clock).map(|text| ("lifecycle", text)));
-    said.extend(binlogs(clock).map(|text| ("binlogs", text)));
-    said.extend(clock.unknown.iter().map(|text| ("not known", text.clone())));
-    said.extend(clock.assumptions.iter().map(|text| ("assumed", text.clone())));
-    said.into_iter().map(|(what, text)| format!("{what}: {text}")).collect()
+    entries.extend(describe_bucket_lifecycle(clock).map(|text| ("lifecycle", text)));
+    entries.extend(describe_binlog_expiry(clock).map(|text| ("binlogs", text)));
+    entries.extend(clock.unknown.iter().map(|text| ("not known", text.clone())));
+    entries.extend(clock.assumptions.iter().map(|text| ("assumed", text.clone())));
+    entries.into_iter().map(|(topic, text)| format!("{topic}: {text}")).collect()
 }
 
 /// Writes the clusters without a backup, the risk and deadline of the cluster with the least time, and every warning.
-pub(super) fn urgent<'a>(page: &mut Page, clocks: impl IntoIterator<Item = &'a ClockReport>) {
+// RENAME: write_summary
+pub(super) fn urgent<'a>(writer: &mut TextWriter, clocks: impl IntoIterator<Item = &'a ClockReport>) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
     let lacks_backup = |report: &&ClockReport| report.clock.from != ClockFrom::Git && report.clock.restorable.is_none();
     let unprotected: Vec<&str> =
         clocks.iter().copied().filter(lacks_backup).map(|report| report.cluster.as_str()).collect();
     let lists_unprotected = clocks.len() > 1 && !unprotected.is_empty();
-    page.rows("at risk", lists_unprotected.then(|| format!("{}: {NO_BACKUP}", unprotected.join(", "))));
+    writer.rows("at risk", lists_unprotected.then(|| format!("{}: {NO_BACKUP}", unprotected.join(", "))));
 
-    let until = |report: &&&ClockReport| report.clock.act_before.as_ref().map_or(Timestamp::MAX, |act| act.at);
-    if let Some(first) = clocks.iter().min_by_key(until) {
-        let of = if clocks.len() > 1 { format!("{}: ", first.cluster) } else { String::new() };
-        let risk = at_risk(&first.clock).filter(|_| !(lists_unprotected && lacks_backup(first)));
-        page.rows("at risk", risk.map(|text| format!("{of}{text}")));
-        page.rows("act by", act_before(&first.clock).map(|text| format!("{of}{text}")));
+    let deadline =
+        |report: &&&ClockReport| report.clock.act_before.as_ref().map_or(Timestamp::MAX, |deadline| deadline.at);
+    if let Some(most_urgent) = clocks.iter().min_by_key(deadline) {
+        let prefix = if clocks.len() > 1 { format!("{}: ", most_urgent.cluster) } else { String::new() };
+        let risk = describe_risk(&most_urgent.clock).filter(|_| !(lists_unprotected && lacks_backup(most_urgent)));
+        writer.rows("at risk", risk.map(|text| format!("{prefix}{text}")));
+        writer.rows("act by", describe_deadline(&most_urgent.clock).map(|text| format!("{prefix}{text}")));
     }
     let warnings: BTreeSet<&String> = clocks.iter().flat_map(|report| &report.clock.warnings).collect();
-    page.label = "";
-    page.rows("warning", warnings);
+    writer.repeat_label();
+    writer.rows(WARNING, warnings);
 }
 
-/// Returns until when something has to be done.
-fn act_before(clock: &RiskClock) -> Option<String> {
-    let act = clock.act_before.as_ref()?;
-    Some(format!("{}: {}", minute(act.at), because(act.reason, act.is_past)))
+fn describe_deadline(clock: &RiskClock) -> Option<String> {
+    let deadline = clock.act_before.as_ref()?;
+    Some(format!("{}: {}", minute(deadline.at), explain_deadline(deadline.reason, deadline.is_past)))
 }
 
-/// Returns why something has to be done before a moment.
-fn because(reason: FirstLoss, is_past: bool) -> &'static str {
+fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
     match (reason, is_past) {
         (FirstLoss::BinlogsPurged, false) => {
             "after that, nodes may purge binlogs that no storage has; their changes are then lost until the next full backup"
@@ -116,37 +123,37 @@ fn because(reason: FirstLoss, is_past: bool) -> &'static str {
     }
 }
 
-/// Returns what would be lost now.
-fn at_risk(clock: &RiskClock) -> Option<String> {
+/// Describes the data that would be lost if the database failed now. Git alone cannot tell.
+fn describe_risk(clock: &RiskClock) -> Option<String> {
     if clock.from == ClockFrom::Git {
         return None;
     }
     let Some((seconds, point)) = clock.at_risk_seconds.zip(clock.restorable.as_ref()) else {
         return Some(NO_BACKUP.to_owned());
     };
-    let of = |point: &Restorable| {
-        let by = if point.by_binlogs { "binlogs after" } else { "end of" };
-        format!("{} ({by} `{}`)", minute(point.at), point.backup)
+    let describe_point = |point: &Restorable| {
+        let source = if point.by_binlogs { "binlogs after" } else { "end of" };
+        format!("{} ({source} `{}`)", minute(point.at), point.backup)
     };
-    let now = format!("the changes of the last {}. You can restore to {}", lasting(seconds), of(point));
-    let Some(needs) = &point.needs else { return Some(now) };
-    let without = clock.restorable_without_failed.as_ref();
-    let otherwise =
-        without.map_or_else(|| "nothing can be restored".to_owned(), |point| format!("only to {}", of(point)));
-    Some(format!("{now} once `{needs}` is back. Until then {otherwise}"))
+    let risk = format!("the changes of the last {}. You can restore to {}", lasting(seconds), describe_point(point));
+    let Some(failed_storage) = &point.needs else { return Some(risk) };
+    let fallback = clock.restorable_without_failed.as_ref();
+    let otherwise = fallback
+        .map_or_else(|| "nothing can be restored".to_owned(), |point| format!("only to {}", describe_point(point)));
+    Some(format!("{risk} once `{failed_storage}` is back. Until then {otherwise}"))
 }
 
-/// Returns the newest backup, and the newest that a failed storage does not hold.
-fn newest(clock: &RiskClock) -> Option<String> {
-    let shown = |line: &Good| {
-        let schedule = line.schedule.as_deref().filter(|name| !name.is_empty());
+/// Describes the newest backup, and the newest one outside the failed storage.
+fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
+    let describe_backup = |backup: &Good| {
+        let schedule = backup.schedule.as_deref().filter(|name| !name.is_empty());
         let schedule = schedule.map(|name| format!("`{name}` ")).unwrap_or_default();
-        format!("{} ({schedule}on `{}`)", minute(line.at), line.storage)
+        format!("{} ({schedule}on `{}`)", minute(backup.at), backup.storage)
     };
-    let newest = shown(clock.newest_backup.as_ref()?);
+    let newest = describe_backup(clock.newest_backup.as_ref()?);
     let is_on_failed = clock.restorable.as_ref().is_some_and(|point| point.needs.is_some());
     Some(match &clock.newest_elsewhere {
-        Some(other) => format!("{newest}; the newest on another storage {}", shown(other)),
+        Some(other) => format!("{newest}; the newest on another storage {}", describe_backup(other)),
         None if is_on_failed && clock.restorable_without_failed.is_none() => {
             format!("{newest}; none on another storage")
         }
@@ -154,10 +161,10 @@ fn newest(clock: &RiskClock) -> Option<String> {
     })
 }
 
-/// Returns how far point-in-time recovery reaches.
-fn point_in_time(clock: &RiskClock) -> String {
+fn describe_pitr(clock: &RiskClock) -> String {
     let pitr = &clock.point_in_time;
-    let into = pitr.failed_storage.as_ref().map(|name| format!(", into `{name}`, which failed")).unwrap_or_default();
+    let failed_storage_note =
+        pitr.failed_storage.as_ref().map(|name| format!(", into `{name}`, which failed")).unwrap_or_default();
     let reach = match (pitr.state, pitr.until, &pitr.backup) {
         (PitrState::Off, ..) => "off".to_owned(),
         (PitrState::Until, Some(until), _) => format!("reaches to {}", minute(until)),
@@ -167,37 +174,34 @@ fn point_in_time(clock: &RiskClock) -> String {
         (PitrState::Unknown, ..) => "on; no Backup shows how far it reaches".to_owned(),
         _ => "on".to_owned(),
     };
-    reach + &into
+    reach + &failed_storage_note
 }
 
-fn missed(schedule: &ScheduleClock) -> Option<String> {
+fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
     let missed = schedule.missed.as_ref()?;
-    let runs = |count: u32, one: &str, many: &str, first: Option<Timestamp>| {
+    let describe_runs = |count: u32, singular: &str, plural: &str, first: Option<Timestamp>| {
         let since = first.map(|first| format!(" (first {})", minute(first))).unwrap_or_default();
-        (count > 0).then(|| counted(count, one, many) + &since)
+        (count > 0).then(|| counted(count, singular, plural) + &since)
     };
-    let failed = runs(missed.failed, "backup failed", "backups failed", missed.first_failed);
-    let one = "run did not start";
-    let many = "runs did not start";
-    let without = runs(missed.without_backup, one, many, missed.first_without);
-    let parts: Vec<String> = failed.into_iter().chain(without).collect();
+    let failed = describe_runs(missed.failed, "backup failed", "backups failed", missed.first_failed);
+    let not_started =
+        describe_runs(missed.without_backup, "run did not start", "runs did not start", missed.first_without);
+    let parts: Vec<String> = failed.into_iter().chain(not_started).collect();
     (!parts.is_empty()).then(|| format!("`{}`: {}", schedule.name, parts.join(", ")))
 }
 
-/// Returns what a lifecycle rule does.
-fn lifecycle(clock: &RiskClock) -> Option<String> {
+fn describe_bucket_lifecycle(clock: &RiskClock) -> Option<String> {
     let rule = clock.lifecycle.as_ref()?;
-    let newest = rule.newest.map(|at| format!(": the newest good backup not before {}", minute(at)));
+    let newest = rule.newest.map(|time| format!(": the newest good backup not before {}", minute(time)));
     Some(format!("after {} days{}", rule.days, newest.unwrap_or_default()))
 }
 
-/// Returns how long binlogs stay.
-fn binlogs(clock: &RiskClock) -> Option<String> {
+fn describe_binlog_expiry(clock: &RiskClock) -> Option<String> {
     let binlogs = clock.binlogs.as_ref()?;
     let Some(kept) = binlogs.expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(lasting) else {
         return Some("the nodes never purge them by age".to_owned());
     };
-    let safe = binlogs.safe_until.map(|at| format!(", the ones that are needed until {}", minute(at)));
+    let safe = binlogs.safe_until.map(|time| format!(", the ones that are needed until {}", minute(time)));
     Some(format!("the nodes keep them for {kept}{}", safe.unwrap_or_default()))
 }
 

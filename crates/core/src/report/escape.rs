@@ -1,25 +1,26 @@
-//! What a terminal or a reader would act on instead of showing: control characters and marks that turn text around.
-//! Names and texts of a repository are anybody's; they become visible here, where text is written.
+//! Escapes control characters and bidirectional marks.
+//!
+//! Names in a repository are untrusted. Unescaped, they could move a terminal's cursor or reorder the text on a page.
 
-/// Returns a text of one line: what would act, line breaks too, is written out as `\\u{1b}`.
+/// Replaces unsafe characters, including line breaks, with escapes such as `\u{1b}`.
 pub fn escaped(text: &str) -> String {
     text.chars()
-        .map(|c| if acts(c) { c.escape_unicode().to_string().replace("\\u{a}", "\\n") } else { c.into() })
+        .map(|c| if is_unsafe(c) { c.escape_unicode().to_string().replace("\\u{a}", "\\n") } else { c.into() })
         .collect()
 }
 
-/// Returns a JSON text in which what would act is escaped as JSON escapes it; breaks between values stay.
+/// Replaces unsafe characters in pretty-printed JSON with JSON escapes. The line breaks between values stay.
 pub(super) fn escaped_json(text: String) -> String {
-    let is_escaped = |c: char| c != '\n' && acts(c);
-    if !text.contains(is_escaped) {
+    let needs_escape = |c: char| c != '\n' && is_unsafe(c);
+    if !text.contains(needs_escape) {
         return text;
     }
-    let shown = |c: char| if is_escaped(c) { format!("\\u{:04x}", u32::from(c)) } else { c.into() };
-    text.chars().map(shown).collect()
+    let escape = |c: char| if needs_escape(c) { format!("\\u{:04x}", u32::from(c)) } else { c.into() };
+    text.chars().map(escape).collect()
 }
 
-/// Returns whether a character acts: controls, line separators, marks of direction.
-fn acts(c: char) -> bool {
+/// Returns whether `c` is a control character, a line separator or a bidirectional mark.
+fn is_unsafe(c: char) -> bool {
     c.is_control() || matches!(c, '\u{200e}' | '\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
@@ -28,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shows_what_would_act() {
+    fn escapes_control_characters_and_bidirectional_marks() {
         assert_eq!(escaped("a\u{1b}[2J\nb\u{9b}\u{202e}ö💥"), "a\\u{1b}[2J\\nb\\u{9b}\\u{202e}ö💥");
         assert_eq!(escaped_json("\"a\u{9b}\u{202e}\"\n".to_owned()), "\"a\\u009b\\u202e\"\n");
     }

@@ -1,11 +1,12 @@
-//! A finding as answers hold it that are read again, and how every report but the preview shows one.
+//! Findings in reports, and their text form.
 
 use std::collections::BTreeMap;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::text::{Page, few};
+use super::phrases::few;
+use super::writer::{INDENT, Label, REFUSED, TextWriter, WARNING};
 use crate::model::finding::Finding;
 use crate::suggestion::Hint;
 
@@ -14,72 +15,118 @@ use crate::suggestion::Hint;
 pub struct FindingLine {
     /// Stable id.
     pub id: String,
-    /// `refuse`, `warn`, `note`.
+    /// `refuse`, `warn` or `note`.
     pub level: String,
-    /// The fact.
+    /// The message.
+    #[serde(rename = "fact")]
+    // RENAME: message
     pub fact: String,
-    /// A command or a field that solves it.
+    /// The suggested fix.
     pub hint: Option<Hint>,
 }
 
-/// Of more similar warnings than this, two are written.
-const MANY: usize = 6;
-/// Warnings that may each name a cluster without working backups.
-const NEVER_CUT: [&str; 3] = ["cluster-left-out", "kustomization-unreadable", "root-unbuildable"];
-/// The level of something that was not read; only short texts have it.
+/// If more warnings than this share an id, the short output shows only a sample.
+const MAX_WARNINGS_PER_ID: usize = 6;
+const SAMPLE_SIZE: usize = 2;
+/// These warnings are never sampled, because each may name a cluster without working backups.
+const ALWAYS_LISTED: [&str; 3] = ["cluster-left-out", "kustomization-unreadable", "root-unbuildable"];
+/// The level of a failed read. It appears only in text output.
 const UNREAD: &str = "unread";
 
 impl FindingLine {
-    /// Returns that something was not read.
+    // RENAME: read_error
     pub(super) fn unread(fact: &str, hint: Option<&Hint>) -> Self {
         Self { id: String::new(), level: UNREAD.to_owned(), fact: fact.to_owned(), hint: hint.cloned() }
     }
 
+    // RENAME: new
     pub fn of(finding: &Finding) -> Self {
         let Finding { id, level, fact, hint } = finding.clone();
         Self { id: id.to_owned(), level: level.word().to_owned(), fact, hint }
     }
-}
-
-impl Page {
-    /// Writes findings: how grave, which, and what solves it.
-    pub(super) fn findings(&mut self, findings: impl IntoIterator<Item = FindingLine>) {
-        for FindingLine { id, level, fact, hint } in findings {
-            let label = match level.as_str() {
-                "refuse" => "refused",
-                "warn" => "warning",
-                UNREAD => "unchecked",
-                _ => "note",
-            };
-            self.label = "";
-            self.rows(label, [if id.is_empty() { fact } else { format!("{id}: {fact}") }]);
-            self.rows(label, hint.map(|hint| format!("hint: {hint}")));
+    fn label(&self) -> Label {
+        match self.level.as_str() {
+            "refuse" => REFUSED,
+            "warn" => WARNING,
+            UNREAD => "unchecked".into(),
+            _ => "note".into(),
         }
     }
 
-    /// Writes refusals, warnings, and what was not read, each with the names that have it. The names are those of `count` clusters
-    /// or objects. An equal finding of several is written once. Of many similar warnings, two are written.
-    pub(super) fn urgent<'a>(&mut self, count: usize, findings: impl IntoIterator<Item = (&'a str, FindingLine)>) {
-        let rank = |level: &str| ["refuse", "warn"].iter().position(|known| *known == level).unwrap_or(2);
-        let mut equal: BTreeMap<_, Vec<(&str, FindingLine)>> = BTreeMap::new();
-        for (name, finding) in findings.into_iter().filter(|(_, finding)| finding.level != "note") {
-            let key = (rank(&finding.level), finding.id.clone(), finding.fact.clone());
-            equal.entry(key).or_default().push((name, finding));
+    /// Returns the sort key that puts refusals first and warnings second.
+    fn rank(&self) -> u8 {
+        match self.level.as_str() {
+            "refuse" => 0,
+            "warn" => 1,
+            _ => 2,
         }
-        let all: Vec<_> = equal.into_iter().collect();
-        for similar in all.chunk_by(|((_, id, _), _), ((_, other, _), _)| id == other) {
-            let is_cut = similar.len() > MANY && similar[0].0.0 > 0 && !NEVER_CUT.contains(&similar[0].0.1.as_str());
-            let (shown, more) = similar.split_at(if is_cut { 2 } else { similar.len() });
-            self.findings(shown.iter().map(|(_, same)| {
-                let names: Vec<&str> = same.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).collect();
-                let of = match names.len() {
-                    0 => String::new(),
-                    all if all == count => if count > 1 { " (all)" } else { "" }.to_owned(),
-                    _ => format!(" ({})", few(&names)),
-                };
-                FindingLine { fact: format!("{}{of}", same[0].1.fact), ..same[0].1.clone() }
-            }));
-            self.rows("warning", (!more.is_empty()).then(|| format!("… and {} more like this: --details", more.len())));
+    }
+}
+
+/// A finding with the names of all clusters or objects that have it.
+struct SharedFinding<'a> {
+    finding: FindingLine,
+    subjects: Vec<&'a str>,
+}
+
+impl SharedFinding<'_> {
+    fn to_line(&self, subject_count: usize) -> FindingLine {
+        let mut line = self.finding.clone();
+        if self.subjects.len() == subject_count {
+            if subject_count > 1 {
+                line.fact.push_str(" (all)");
+            }
+        } else if !self.subjects.is_empty() {
+            line.fact = format!("{} ({})", line.fact, few(&self.subjects));
+        }
+
+        line
+    }
+}
+
+impl TextWriter {
+    /// Writes each finding with its level and its hint.
+    pub(super) fn findings(&mut self, findings: impl IntoIterator<Item = FindingLine>) {
+        for finding in findings {
+            let separator = if finding.id.is_empty() { "" } else { ": " };
+
+            self.repeat_label();
+            self.rows(finding.label(), [format!("{}{separator}{}", finding.id, finding.fact)]);
+            self.hint(INDENT, finding.hint.as_ref());
+        }
+    }
+
+    /// Writes all findings except notes, and merges equal ones.
+    ///
+    /// Each finding comes with the name of its cluster or object, or with `""` if it applies to the whole run.
+    /// `subject_count` is the number of clusters or objects in the report.
+    // RENAME: important_findings
+    pub(super) fn urgent<'a>(
+        &mut self,
+        subject_count: usize,
+        findings: impl IntoIterator<Item = (&'a str, FindingLine)>,
+    ) {
+        let mut merged = BTreeMap::new();
+        for (subject, finding) in findings.into_iter().filter(|(_, finding)| finding.level != "note") {
+            let key = (finding.rank(), finding.id.clone(), finding.fact.clone());
+            let shared = merged.entry(key).or_insert(SharedFinding { finding, subjects: Vec::new() });
+            if !subject.is_empty() {
+                shared.subjects.push(subject);
+            }
+        }
+
+        let merged: Vec<SharedFinding<'_>> = merged.into_values().collect();
+        for same_id in merged.chunk_by(|left, right| left.finding.id == right.finding.id) {
+            let first = &same_id[0].finding;
+            let is_sampled = same_id.len() > MAX_WARNINGS_PER_ID
+                && first.level != "refuse"
+                && !ALWAYS_LISTED.contains(&first.id.as_str());
+            let (listed, omitted) = same_id.split_at(if is_sampled { SAMPLE_SIZE } else { same_id.len() });
+
+            self.findings(listed.iter().map(|shared| shared.to_line(subject_count)));
+            if !omitted.is_empty() {
+                self.rows(WARNING, [format!("… and {} more like this: --details", omitted.len())]);
+            }
         }
     }
 }

@@ -1,25 +1,26 @@
-//! The new key of a storage for people: whether it works, and if not, which call fails where. With details, every call.
-//! Must never hold a part of a key.
+//! The report of `leeward key`: whether an access key works, and if not, which S3 call fails in which folder.
+//!
+//! The report contains no part of the key.
 
 use serde::Serialize;
 
-use super::text::{Page, counted, few, grouped};
-use super::{Report, next_step};
+use super::phrases::{counted, few, grouped};
+use super::writer::{TextWriter, WARNING};
+use super::{Report, StyledText, next_step};
 use crate::publish::Delivery;
 use crate::suggestion::Hint;
 
-/// How many Secrets the short text names.
-const SHOWN: usize = 3;
-/// The heads of the table.
-const HEADS: [&str; 2] = ["CALL", "ANSWER"];
+/// The most Secrets that the short output lists.
+const MAX_LISTED_SECRETS: usize = 3;
+const HEADERS: [&str; 2] = ["CALL", "ANSWER"];
 
-/// What was said to a call: the inner error is the code of a refusal, the outer one why nobody knows.
-type Answer = Result<Result<(), String>, String>;
+/// The result of an S3 call. The inner error is the code of a refusal. The outer one says why there is no clear response.
+type CallResult = Result<Result<(), String>, String>;
 
-/// What became of a key.
+/// The result of creating, testing or revoking a key.
 #[derive(Debug, Clone, Serialize)]
 pub struct KeyReport {
-    /// What was done: `made`, `tested`, `revoked`, or `already-revoked`.
+    /// `made`, `tested`, `revoked` or `already-revoked`.
     pub operation: &'static str,
     /// The storage, or the target.
     pub storage: String,
@@ -28,46 +29,44 @@ pub struct KeyReport {
     pub file: String,
     /// The clusters that use the storage.
     pub clusters: Vec<String>,
-    /// Whether every call was allowed; null where that is not known.
+    /// Whether every call was allowed; null if that is not known.
     pub works: Option<bool>,
     pub places: Vec<KeyPlace>,
-    /// The Secrets that were read before the old key was disabled: none has it.
+    /// The Secrets that were checked for the old key before it was disabled.
     pub secrets: Vec<String>,
     /// How each Secret gets the new key.
     pub deliveries: Vec<Delivery>,
     /// Risks that the test does not rule out, and side effects of disabling the old key.
     pub warnings: Vec<String>,
-    /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
 }
 
 /// A folder that backups use.
 #[derive(Debug, Clone, Serialize)]
+// RENAME: KeyFolder
 pub struct KeyPlace {
     /// `BUCKET/PREFIX`.
     pub path: String,
     pub calls: Vec<KeyCall>,
-    /// Whether the key can also list names outside the folders; null where that is not known.
+    /// Whether the key can also list objects outside the backup folders; null if that is not known.
     pub is_wider: Option<bool>,
     /// The bucket and the key of an object that the test could not remove.
     pub left: Option<String>,
 }
 
-/// A call that was tried.
+/// An S3 call that was tried with the key.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct KeyCall {
-    /// Its operation of S3.
     pub operation: &'static str,
     /// `allowed`, `refused` or `unknown`.
     pub answer: &'static str,
-    /// The code of the refusal, or why nobody knows.
+    /// The code of the refusal, or the reason why the result is unknown.
     pub why: Option<String>,
 }
 
 impl KeyCall {
-    /// Returns a call with its answer.
-    pub fn new(operation: &'static str, answer: Answer) -> Self {
+    pub fn new(operation: &'static str, answer: CallResult) -> Self {
         let (answer, why) = match answer {
             Ok(Ok(())) => ("allowed", None),
             Ok(Err(code)) => ("refused", Some(code)),
@@ -76,7 +75,7 @@ impl KeyCall {
         Self { operation, answer, why }
     }
 
-    fn said(&self) -> String {
+    fn describe(&self) -> String {
         match &self.why {
             Some(why) if self.answer == "refused" => format!("refused: {why}"),
             Some(why) => format!("no clear answer: {why}"),
@@ -86,19 +85,20 @@ impl KeyCall {
 }
 
 impl KeyReport {
-    /// Returns whether a key works: one refusal is enough to say that it does not.
+    /// Returns whether the key works, or `None` if no call was refused but some had no clear response.
     pub fn verdict(places: &[KeyPlace]) -> Option<bool> {
-        let has = |answer: &str| places.iter().flat_map(|place| &place.calls).any(|call| call.answer == answer);
-        if has("refused") { Some(false) } else { (!has("unknown")).then_some(true) }
+        let any_call_is =
+            |answer: &str| places.iter().flat_map(|folder| &folder.calls).any(|call| call.answer == answer);
+        if any_call_is("refused") { Some(false) } else { (!any_call_is("unknown")).then_some(true) }
     }
 
-    /// Says whether the key works, and if not, which call fails where.
-    fn verdict_said(&self) -> String {
+    /// Describes whether the key works, and if not, which call fails in which folders.
+    fn describe_verdict(&self) -> String {
         let Self { storage, file, places, .. } = self;
-        let calls = places.iter().flat_map(|place| place.calls.iter().map(|call| (call, place.path.as_str())));
-        let decides = if self.works.is_none() { "unknown" } else { "refused" };
+        let calls = places.iter().flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
+        let deciding_answer = if self.works.is_none() { "unknown" } else { "refused" };
         let grouped = grouped(calls);
-        let Some((call, folders)) = grouped.iter().find(|(call, _)| call.answer == decides) else {
+        let Some((call, folders)) = grouped.iter().find(|(call, _)| call.answer == deciding_answer) else {
             let folders = counted(places.len(), "folder", "folders");
             return match self.operation {
                 "made" => format!("Made a key and wrote it to {file}. It works on {storage}, in {folders}"),
@@ -116,42 +116,39 @@ impl KeyReport {
         }
     }
 
-    /// Says that the old key is disabled.
-    fn end(&self, with_details: bool) -> String {
-        let mut page = Page::default();
-        let done =
+    fn describe_revocation(&self, with_details: bool) -> StyledText {
+        let mut writer = TextWriter::default();
+        let outcome =
             if self.operation == "revoked" { "Disabled the old key" } else { "The old key was disabled already" };
         let clusters = counted(self.clusters.len(), "cluster", "clusters");
-        page.sentence(&format!("{done}: {}. No Secret of {clusters} has it", self.storage));
-        page.rows("warning", &self.warnings);
+        writer.sentence(&format!("{outcome}: {}. No Secret of {clusters} has it", self.storage));
+        writer.rows(WARNING, &self.warnings);
         if with_details {
-            page.rows("read", [self.secrets.join(", ")]);
+            writer.rows("read", [self.secrets.join(", ")]);
         }
-        page.text
+        writer.finish()
     }
-}
 
-impl KeyReport {
     /// Writes how each Secret gets the key.
-    fn deliver(&self, page: &mut Page, with_details: bool) {
+    fn write_deliveries(&self, writer: &mut TextWriter, with_details: bool) {
         if self.deliveries.is_empty() {
             return;
         }
         let is_in_git = self.deliveries.iter().any(|delivery| delivery.file.is_some());
         let commit = if is_in_git { ", in the top folder of the repository, and commit the files" } else { "" };
-        let first = if self.next.is_some() { "First put" } else { "Put" };
-        page.sentence(&format!("{first} it into its Secrets{commit}:"));
-        let (shown, more) = self.deliveries.split_at(if with_details {
+        let instruction = if self.next.is_some() { "First put" } else { "Put" };
+        writer.sentence(&format!("{instruction} it into its Secrets{commit}:"));
+        let (listed, omitted) = self.deliveries.split_at(if with_details {
             self.deliveries.len()
         } else {
-            SHOWN.min(self.deliveries.len())
+            MAX_LISTED_SECRETS.min(self.deliveries.len())
         });
-        for delivery in shown {
-            page.sentence(&format!("  {}", delivery.shown()));
-            delivery.commands.iter().for_each(|command| page.line(&format!("    {command}")));
+        for delivery in listed {
+            writer.sentence(&format!("  {}", delivery.shown()));
+            delivery.commands.iter().for_each(|command| writer.line(&format!("    {command}")));
         }
-        if !more.is_empty() {
-            page.line(&format!("  … and {} more: --details", more.len()));
+        if !omitted.is_empty() {
+            writer.line(&format!("  … and {} more: --details", omitted.len()));
         }
     }
 }
@@ -163,40 +160,43 @@ impl Report for KeyReport {
         format!("Key of {}", self.storage)
     }
 
-    fn text(&self, with_details: bool) -> String {
-        if self.operation.ends_with("revoked") {
-            return self.end(with_details);
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        if matches!(self.operation, "revoked" | "already-revoked") {
+            return self.describe_revocation(with_details);
         }
-        let mut page = Page::default();
-        page.sentence(&self.verdict_said());
+        let mut writer = TextWriter::default();
+        writer.sentence(&self.describe_verdict());
         if self.operation == "made" && self.works == Some(false) {
-            let fact = "a key can do no more than the admin credentials that made it: use others, and another file";
-            page.rows("note", [fact]);
+            let note = "a key can do no more than the admin credentials that made it: use others, and another file";
+            writer.rows("note", [note]);
         }
-        if self.places.iter().any(|place| place.is_wider == Some(true)) {
-            page.rows("note", ["the key can also list names outside these folders"]);
+        if self.places.iter().any(|folder| folder.is_wider == Some(true)) {
+            writer.rows("note", ["the key can also list names outside these folders"]);
         }
-        let left: Vec<&str> = self.places.iter().filter_map(|place| place.left.as_deref()).collect();
-        if !left.is_empty() {
-            page.rows("warning", [format!("the test could not remove what it wrote, delete it: {}", left.join(", "))]);
+        let leftovers: Vec<&str> = self.places.iter().filter_map(|folder| folder.left.as_deref()).collect();
+        if !leftovers.is_empty() {
+            writer.rows(
+                WARNING,
+                [format!("the test could not remove what it wrote, delete it: {}", leftovers.join(", "))],
+            );
         }
         if with_details {
-            page.rows("clusters", [self.clusters.join(", ")].iter().filter(|names| !names.is_empty()));
-            // Folders where every answer is the same share a table.
+            writer.rows("clusters", [self.clusters.join(", ")].iter().filter(|names| !names.is_empty()));
+            // Folders with the same results share a table.
             for ((calls, is_wider), folders) in
-                grouped(self.places.iter().map(|place| ((&place.calls, place.is_wider), place.path.as_str())))
+                grouped(self.places.iter().map(|folder| ((&folder.calls, folder.is_wider), folder.path.as_str())))
             {
-                page.rows("folders", [folders.join(", ")]);
-                let beside =
+                writer.rows("folders", [folders.join(", ")]);
+                let scope_check =
                     (is_wider == Some(false)).then_some(["ListObjectsV2 elsewhere", "refused, as it should be"]);
-                let rows = calls.iter().map(|call| vec![call.operation.to_owned(), call.said()]);
-                page.table(&HEADS, rows.chain(beside.map(|row| row.map(str::to_owned).into())));
+                let rows = calls.iter().map(|call| vec![call.operation.to_owned(), call.describe()]);
+                writer.table(&HEADERS, rows.chain(scope_check.map(|row| row.map(str::to_owned).into())));
             }
         }
-        page.rows("warning", &self.warnings);
-        self.deliver(&mut page, with_details);
-        page.next(&self.next);
-        page.text
+        writer.rows(WARNING, &self.warnings);
+        self.write_deliveries(&mut writer, with_details);
+        writer.next(&self.next);
+        writer.finish()
     }
 }
 
@@ -204,15 +204,15 @@ impl Report for KeyReport {
 mod tests {
     use super::*;
 
-    /// Returns the first lines for folders with these answers to two calls.
-    fn said(answers: &[[Answer; 2]]) -> String {
-        let place = |(number, [list, put]): (usize, &[Answer; 2])| KeyPlace {
+    /// Returns the output for folders with these results of `ListObjects` and `PutObject`.
+    fn output(answers: &[[CallResult; 2]]) -> String {
+        let folder = |(number, [list, put]): (usize, &[CallResult; 2])| KeyPlace {
             path: format!("b/c{number}"),
             calls: vec![KeyCall::new("ListObjects", list.clone()), KeyCall::new("PutObject", put.clone())],
             is_wider: None,
             left: None,
         };
-        let places: Vec<KeyPlace> = answers.iter().enumerate().map(place).collect();
+        let places: Vec<KeyPlace> = answers.iter().enumerate().map(folder).collect();
         let report = KeyReport {
             operation: "tested",
             storage: "minio-a".to_owned(),
@@ -230,22 +230,22 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_outweighs_silence_and_silence_is_no_success() {
+    fn a_refusal_fails_the_key_and_a_missing_response_leaves_it_unknown() {
         let allowed = Ok(Ok(()));
         let refused = Ok(Err("AccessDenied".to_owned()));
-        let silent = Err("late".to_owned());
+        let timed_out = Err("late".to_owned());
         let good = [allowed.clone(), allowed.clone()];
-        assert_eq!(said(&[good.clone(), good.clone()]), "The key in new.env works on minio-a, in 2 folders");
+        assert_eq!(output(&[good.clone(), good.clone()]), "The key in new.env works on minio-a, in 2 folders");
         assert_eq!(
-            said(&[good.clone(), [silent.clone(), refused.clone()]]),
+            output(&[good.clone(), [timed_out.clone(), refused.clone()]]),
             "The key in new.env does not work on minio-a: PutObject is refused in b/c1 (AccessDenied)"
         );
         assert_eq!(
-            said(&[[allowed.clone(), refused.clone()], [allowed.clone(), refused]]),
+            output(&[[allowed.clone(), refused.clone()], [allowed.clone(), refused]]),
             "The key in new.env does not work on minio-a: PutObject is refused in every folder (AccessDenied)"
         );
         assert_eq!(
-            said(&[good, [silent, allowed]]),
+            output(&[good, [timed_out, allowed]]),
             "Cannot tell if the key in new.env works on minio-a: ListObjects in b/c1 failed: late"
         );
     }

@@ -1,64 +1,65 @@
-//! Reports for a pull request, a chat or the page of a job: the short text, then all details folded. Both lie in fences, where
-//! nothing that others wrote can act.
+//! Wraps reports in Markdown for pull requests and job summaries: the short text, then the details in a collapsed section.
+//!
+//! Both are in code fences, so text from the repository cannot become a link, a mention or HTML.
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-/// So many backticks that a fence around them would not fit into the frame.
-static TOO_LONG: LazyLock<Regex> = LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
-/// What a part takes beside its lines: mark, heading, fence and fold.
+/// Matches a run of backticks that would need a longer fence than `MARKUP_BYTES` allows for.
+static LONG_BACKTICK_RUN: LazyLock<Regex> = LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
+/// The bytes that are reserved in each part for the marker, the heading, the fences and the `details` element.
+// RENAME: MARKUP_BYTES
 pub(super) const FRAME: usize = 400;
-/// The smallest limit of a comment.
-const MINIMUM: usize = 2_000;
-/// What stands below a text that is not whole.
-const CUT: &str = "\nCut to fit.\n";
+const MIN_COMMENT_BYTES: usize = 2_000;
+const TRUNCATION_NOTICE: &str = "\nCut to fit.\n";
 
-/// Returns a text in a fence, which is longer than any in the text.
+/// Wraps `text` in a code fence that is longer than any run of backticks in it.
 pub(super) fn fenced(language: &str, text: &str) -> String {
     let longest = text.split(|c| c != '`').map(str::len).max().unwrap_or_default();
     let fence = "`".repeat(longest.max(2) + 1);
     format!("{fence}{language}\n{}\n{fence}\n", text.trim_matches('\n'))
 }
 
-/// Returns a report in at most `room` bytes. What does not fit is left out, and the page says so.
-pub(super) fn page(heading: &str, texts: (&str, &str), room: usize) -> String {
-    let mut parts = parts(texts, room);
-    let cut = if parts.len() > 1 { CUT } else { "" };
-    format!("## {heading}\n\n{}{cut}", parts.swap_remove(0))
+/// Returns a report in at most `limit` bytes, with a notice if it had to be truncated.
+pub(super) fn page(heading: &str, short: &str, details: &str, limit: usize) -> String {
+    let mut parts = paginate(short, details, limit);
+    let notice = if parts.len() > 1 { TRUNCATION_NOTICE } else { "" };
+    format!("## {heading}\n\n{}{notice}", parts.swap_remove(0))
 }
 
-/// Returns a report as comments of at most `limit` bytes each. Hidden marks tell them from other comments.
-pub(super) fn comments(command: &str, heading: &str, texts: (&str, &str), limit: usize) -> Vec<String> {
-    let parts = parts(texts, limit.max(MINIMUM));
-    let of = parts.len();
+/// Splits a report into comments of at most `limit` bytes. An HTML comment marks each one, so a later run can update it.
+pub(super) fn comments(command: &str, heading: &str, short: &str, details: &str, limit: usize) -> Vec<String> {
+    let parts = paginate(short, details, limit.max(MIN_COMMENT_BYTES));
+    let total = parts.len();
     let comment = |(number, part): (usize, &String)| {
-        format!("<!-- leeward:{command} part={} of={of} -->\n## {heading}\n\n{part}", number + 1)
+        format!("<!-- leeward:{command} part={} of={total} -->\n## {heading}\n\n{part}", number + 1)
     };
     parts.iter().enumerate().map(comment).collect()
 }
 
-/// Returns the short text and the folded details in parts of at most `limit` bytes, frames included.
-fn parts((short, details): (&str, &str), limit: usize) -> Vec<String> {
-    let shown = split(short, limit / 2);
-    let first = fenced("text", &shown[0]) + if shown.len() > 1 { CUT } else { "" };
+/// Returns Markdown parts of at most `limit` bytes. The short text takes up to half of the first one.
+fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
+    let short_parts = split(short, limit / 2);
+    let first = fenced("text", &short_parts[0]) + if short_parts.len() > 1 { TRUNCATION_NOTICE } else { "" };
     if short == details {
         return vec![first];
     }
-    let fold = |part: &String| format!("<details><summary>Details</summary>\n\n{}\n</details>\n", fenced("text", part));
-    let mut parts: Vec<String> = split(details, limit.saturating_sub(first.len())).iter().map(fold).collect();
+    let collapse =
+        |part: &String| format!("<details><summary>Details</summary>\n\n{}\n</details>\n", fenced("text", part));
+    let mut parts: Vec<String> = split(details, limit.saturating_sub(first.len())).iter().map(collapse).collect();
     parts[0].insert_str(0, &format!("{first}\n"));
     parts
 }
 
-/// Returns a text in parts of at most `limit` bytes, frames included.
+/// Splits `text` between lines so that each part fits into `limit` bytes with its markup. Truncates longer lines.
 fn split(text: &str, limit: usize) -> Vec<String> {
-    let room = limit.saturating_sub(FRAME);
+    let capacity = limit.saturating_sub(FRAME);
     let mut parts = vec![String::new()];
-    for line in TOO_LONG.replace_all(text, "…").lines() {
-        let end = line.floor_char_boundary(room.saturating_sub(4));
+    for line in LONG_BACKTICK_RUN.replace_all(text, "…").lines() {
+        let end = line.floor_char_boundary(capacity.saturating_sub("…\n".len()));
         let line = if end < line.len() { format!("{}…\n", &line[..end]) } else { format!("{line}\n") };
-        match parts.last_mut().filter(|part| part.is_empty() || part.len() + line.len() <= room) {
+        match parts.last_mut().filter(|part| part.is_empty() || part.len() + line.len() <= capacity) {
             Some(part) => part.push_str(&line),
             None => parts.push(line),
         }

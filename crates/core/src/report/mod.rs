@@ -1,5 +1,6 @@
-//! The room of reports: what a person, a pull request or a program reads. Plain data in, text out.
-//! Must know no terminal, and must mask what could be a secret before it becomes text.
+//! The results of commands, and their text, Markdown and JSON forms.
+//!
+//! This module does not write to a terminal. It marks text with a [`Style`], and the caller picks the colours.
 
 mod backups;
 mod clock;
@@ -11,14 +12,16 @@ mod key;
 mod markdown;
 mod next_step;
 mod overview;
+mod phrases;
 mod plan;
 mod preview;
 mod pull;
 mod revision;
 mod status;
-mod text;
+mod styled;
 mod verdict;
 mod withdrawal;
+mod writer;
 
 pub use backups::{BackupsReport, HeldLine, StorageLine};
 pub use clock::{ClockReport, lasting};
@@ -28,6 +31,7 @@ pub use finding::FindingLine;
 pub use json::failure;
 pub use key::{KeyCall, KeyPlace, KeyReport};
 pub use overview::{Overview, Unread, overview};
+pub use phrases::few;
 pub use plan::{
     ClusterReport, FileLine, PlanReport, Proof, ProposalLine, PullLine, RefusalLine, changed_lines, unified,
 };
@@ -35,35 +39,38 @@ pub use preview::{PreviewReport, Summary};
 pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
 pub use revision::BaseLine;
 pub use status::{IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine, Standing, StatusReport};
-pub use text::{SIGN_COLUMN, few};
+pub use styled::{Style, StyledText};
 pub use verdict::{BackupLine, ClusterLine, VerdictReport, verdict_read};
 pub use withdrawal::{RemoteLine, Removal, WithdrawalReport};
 
 use serde::Serialize;
 
-/// An answer, in every form in which people and programs read it.
+/// The result of a command, in every output format.
 pub trait Report: Serialize + Sized {
-    /// What its JSON is called.
+    /// The value of `kind` in the JSON form.
     const KIND: &'static str;
 
-    /// Returns the heading of its page.
+    /// Returns the heading of the Markdown form.
     fn heading(&self) -> String;
 
-    /// Returns what a person needs for the next decision, or everything. Refusals and warnings are always there.
-    fn text(&self, with_details: bool) -> String;
+    /// Returns the terminal output. Without details, it has the next decision and every refusal and warning.
+    fn styled_text(&self, with_details: bool) -> StyledText;
 
-    /// Returns everything for programs.
+    /// Returns the terminal output without styles.
+    fn text(&self, with_details: bool) -> String {
+        self.styled_text(with_details).to_string()
+    }
+
     fn json(&self) -> String {
         json::answer(Self::KIND, self)
     }
 
-    /// Returns a page for a pull request, a chat or a job, in at most `room` bytes.
-    fn markdown(&self, room: usize) -> String {
-        markdown::page(&self.heading(), (&self.text(false), &self.text(true)), room)
+    fn markdown(&self, max_bytes: usize) -> String {
+        markdown::page(&self.heading(), &self.text(false), &self.text(true), max_bytes)
     }
 
-    /// Returns the comments that a command keeps on a pull request, in at most `limit` bytes each.
-    fn comments(&self, command: &str, limit: usize) -> Vec<String> {
-        markdown::comments(command, &self.heading(), (&self.text(false), &self.text(true)), limit)
+    /// Returns the report as pull request comments of at most `max_bytes` each, marked with the name of `command`.
+    fn comments(&self, command: &str, max_bytes: usize) -> Vec<String> {
+        markdown::comments(command, &self.heading(), &self.text(false), &self.text(true), max_bytes)
     }
 }

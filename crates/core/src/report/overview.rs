@@ -1,11 +1,13 @@
-//! What `leeward` without a verb says if no incident is open: how many clusters back up to what, and what to type.
+//! The output of `leeward` without a subcommand, for a repository that has no open incident.
 
-use super::text::{Page, counted, names};
+use super::phrases::{counted, names};
+use super::writer::TextWriter;
 use crate::suggestion::Hint;
 
-/// Where a repository without an open incident stands.
+/// A summary of the clusters in a repository.
 pub struct Overview {
     /// Whether the incidents could be read.
+    // RENAME: are_incidents_known
     pub is_known: bool,
     /// How many clusters there are.
     pub clusters: usize,
@@ -13,24 +15,26 @@ pub struct Overview {
     pub storages: Vec<String>,
     /// The clusters that leeward cannot change, each with its files.
     pub unmanaged: Vec<String>,
-    /// The keys that end soon.
+    /// Warnings about access keys that expire soon.
+    // RENAME: expiring_keys
     pub ending: Vec<String>,
-    /// What could not be read.
+    // RENAME: read_errors
     pub unread: Vec<Unread>,
     /// The commands that find the cause of failed backups.
     pub next: Vec<Hint>,
 }
 
-/// Something that could not be read.
+/// A part of the repository that could not be read.
+// RENAME: OverviewError
 pub struct Unread {
-    /// Why.
+    // RENAME: message
     pub fact: String,
-    /// What helps.
     pub hint: Option<Hint>,
 }
 
+// RENAME: render_overview
 pub fn overview(report: &Overview) -> String {
-    let mut page = Page::default();
+    let mut writer = TextWriter::default();
     if report.is_known {
         let clusters = match (report.clusters, report.storages.as_slice()) {
             (0, _) if !report.unmanaged.is_empty() => String::new(),
@@ -40,19 +44,17 @@ pub fn overview(report: &Overview) -> String {
                 format!("{} to {}.", counted(count, "cluster backs up", "clusters back up"), names(storages))
             }
         };
-        page.sentence(&format!("No open incident. {clusters}"));
+        writer.sentence(&format!("No open incident. {clusters}"));
     }
-    report.ending.iter().for_each(|fact| page.sentence(&format!("warning: {fact}")));
+    report.ending.iter().for_each(|message| writer.sentence(&format!("warning: {message}")));
     for cluster in &report.unmanaged {
-        page.sentence(&format!("leeward cannot change {cluster}."));
+        writer.sentence(&format!("leeward cannot change {cluster}."));
     }
-    for Unread { fact, hint } in &report.unread {
-        page.sentence(&format!("not read: {fact}"));
-        if let Some(hint) = hint {
-            page.line(&format!("hint: {hint}"));
-        }
+    for Unread { fact: message, hint } in &report.unread {
+        writer.sentence(&format!("not read: {message}"));
+        writer.hint(0, hint.as_ref());
     }
-    page.line("Do backups fail? Find the cause:");
-    report.next.iter().for_each(|command| page.line(&format!("  {command}")));
-    page.text
+    writer.line("Do backups fail? Find the cause:");
+    report.next.iter().for_each(|command| writer.line(&format!("  {command}")));
+    writer.finish().to_string()
 }

@@ -1,4 +1,4 @@
-//! The title and the text of a pull request: what changes, what merging does to the live cluster, how to verify, how to go back.
+//! The title and the body of a pull request.
 
 mod follow_up;
 
@@ -8,10 +8,10 @@ use super::escape::escaped;
 use super::markdown;
 use super::{PlanReport, PreviewReport, Report as _};
 
-/// Returns the title: what `propose` commits under.
+/// Returns the title of the pull request.
 pub fn pull_title(report: &PlanReport) -> String {
     let clusters = match report.clusters.as_slice() {
-        [one] => one.cluster.clone(),
+        [only] => only.cluster.clone(),
         several => format!("{} clusters", several.len()),
     };
     let to = if report.target.is_empty() { String::new() } else { format!(" to {}", report.target) };
@@ -20,12 +20,18 @@ pub fn pull_title(report: &PlanReport) -> String {
     escaped(&format!("backup: {action} of {clusters} from {from}{to}, stage {}", report.stage.word()))
 }
 
-/// Returns the text in at most `room` bytes. If not all fits, the differences of objects go first.
-pub fn pull_body(report: &PlanReport, preview: Option<&PreviewReport>, follow_up: &FollowUp, room: usize) -> String {
+/// Returns the body in at most `max_bytes`. If it is too long, the diffs of the objects are dropped first.
+pub fn pull_body(
+    report: &PlanReport,
+    preview: Option<&PreviewReport>,
+    follow_up: &FollowUp,
+    max_bytes: usize,
+) -> String {
     let mut report = report.clone();
-    // The base moves by itself: a text that named its commit would change although the plan did not.
+    // Leave out values that change between runs, so that a rerun does not edit the pull request.
     report.base.commit.clear();
-    (report.proposal, report.next) = (None, None);
+    report.proposal = None;
+    report.next = None;
     let preview = preview.map(|preview| {
         let mut preview = preview.clone();
         preview.base.commit.clear();
@@ -37,12 +43,12 @@ pub fn pull_body(report: &PlanReport, preview: Option<&PreviewReport>, follow_up
         report.text(with_details) + &live.unwrap_or_default()
     };
     let short = text(&report, false);
-    let after = follow_up.to_markdown(&report);
-    let room = room.saturating_sub(after.len());
-    if short.len() + text(&report, true).len() + markdown::FRAME > room {
+    let closing_sections = follow_up.to_markdown(&report);
+    let max_bytes = max_bytes.saturating_sub(closing_sections.len());
+    if short.len() + text(&report, true).len() + markdown::FRAME > max_bytes {
         report.clusters.iter_mut().for_each(|cluster| cluster.diff.clear());
     }
-    markdown::page(&report.heading(), (&short, &text(&report, true)), room) + &after
+    markdown::page(&report.heading(), &short, &text(&report, true), max_bytes) + &closing_sections
 }
 
 #[cfg(test)]

@@ -1,15 +1,16 @@
-//! A revision, as every report names it that compares two.
+//! Git revisions in reports.
 
 use serde::Serialize;
 
-/// A revision: the base of a plan, either side of a preview.
+/// The base of a plan, or one side of a preview.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// RENAME: RevisionLine
 pub struct BaseLine {
     pub name: String,
     pub commit: String,
 }
 
-/// Returns the id of a commit as people read it.
+// RENAME: abbreviate_commit
 pub(super) fn short(commit: &str) -> &str {
     commit.get(..7).unwrap_or(commit)
 }

@@ -1,14 +1,15 @@
-//! What `leeward withdraw` says: what is gone, what is left, what to type next.
+//! The report of `leeward withdraw`.
 
 use serde::Serialize;
 
+use super::phrases::few;
 use super::revision::short;
-use super::text::{Page, few};
-use super::{PullLine, Report, next_step};
+use super::writer::TextWriter;
+use super::{PullLine, Report, StyledText, next_step};
 use crate::model::incident::Stage;
 use crate::suggestion::Hint;
 
-/// What `withdraw` says.
+/// The result of deleting a proposal's branch and closing its pull request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct WithdrawalReport {
     pub incident: String,
@@ -16,16 +17,15 @@ pub struct WithdrawalReport {
     pub branch: String,
     /// The newest commit of the branch; null if no branch was removed.
     pub commit: Option<String>,
-    /// What became of the branch in this repository.
+    /// The result for the local branch.
     pub local: Removal,
-    /// What became of it at the remote; null if there is no remote.
+    /// The result for the remote branch; null if there is no remote.
     pub remote: Option<RemoteLine>,
     /// The pull request that was closed, or the last one; null if there is none, or the forge was not asked.
     pub pull_request: Option<PullLine>,
-    /// If there was nothing to withdraw, the incidents that have an open proposal, the one whose name is the nearest first.
+    /// If there was nothing to withdraw, the incidents with an open proposal, the most similar name first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<String>,
-    /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
 }
@@ -37,14 +37,14 @@ pub struct RemoteLine {
     pub branch: Removal,
 }
 
-/// What became of a branch that was to go.
+/// The result of deleting a branch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Removal {
     Removed,
-    /// It was not there.
+    /// The branch did not exist.
     Absent,
-    /// It is still there, or may be.
+    /// The deletion failed, so the branch may still exist.
     Left,
 }
 
@@ -55,34 +55,34 @@ impl Report for WithdrawalReport {
         format!("Withdrawn: incident {}, stage {}", self.incident, self.stage.word())
     }
 
-    fn text(&self, _with_details: bool) -> String {
-        let mut page = Page::default();
-        let of = |wanted: Removal| {
-            let here = (self.local == wanted).then(|| "here".to_owned());
+    fn styled_text(&self, _with_details: bool) -> StyledText {
+        let mut writer = TextWriter::default();
+        let locations_with = |wanted: Removal| {
+            let local_branch = (self.local == wanted).then(|| "here".to_owned());
             let remote = self.remote.iter().filter(|remote| remote.branch == wanted);
-            here.into_iter().chain(remote.map(|remote| format!("on {}", remote.name))).collect::<Vec<_>>()
+            local_branch.into_iter().chain(remote.map(|remote| format!("on {}", remote.name))).collect::<Vec<_>>()
         };
-        // Many a forge closes it by itself once the branch is gone.
+        // Many forges close a pull request themselves when its branch is deleted.
         let is_closed =
             |pull: &&PullLine| pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed");
         let closed = self.pull_request.as_ref().filter(is_closed);
         match &self.commit {
             Some(commit) => {
-                let places = of(Removal::Removed).join(" and ");
-                page.line(&format!("removed   {} {places}, was {}", self.branch, short(commit)));
+                let locations = locations_with(Removal::Removed).join(" and ");
+                writer.line(&format!("removed   {} {locations}, was {}", self.branch, short(commit)));
             }
             None if closed.is_none() => {
-                let places = of(Removal::Absent).join(" or ");
-                page.line(&format!("nothing to withdraw: no open proposal on {} {places}", self.branch));
-                page.rows("open", (!self.open.is_empty()).then(|| few(&self.open)));
+                let locations = locations_with(Removal::Absent).join(" or ");
+                writer.line(&format!("nothing to withdraw: no open proposal on {} {locations}", self.branch));
+                writer.rows("open", (!self.open.is_empty()).then(|| few(&self.open)));
             }
             None => {}
         }
         if let Some(pull) = closed {
-            page.line(&format!("closed    {}", pull.url));
+            writer.line(&format!("closed    {}", pull.url));
         }
-        page.next(&self.next);
-        page.text
+        writer.next(&self.next);
+        writer.finish()
     }
 }
 
@@ -118,7 +118,7 @@ mod tests {
             text(report(None, Removal::Absent, remote(Removal::Absent))),
             "nothing to withdraw: no open proposal on leeward/a-1122/protect here or on origin\n"
         );
-        // What could not be asked is not said to be absent.
+        // An unreachable remote is not reported as lacking the branch.
         assert_eq!(
             text(report(None, Removal::Absent, remote(Removal::Left))),
             "nothing to withdraw: no open proposal on leeward/a-1122/protect here\n"

@@ -1,4 +1,4 @@
-//! The clock as people read it.
+//! Tests of the text of the risk clock.
 
 use serde_json::json;
 
@@ -36,14 +36,15 @@ fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
     unprotected.clock.restorable = None;
     unprotected.clock.act_before = None;
 
-    let mut page = Page::default();
-    urgent(&mut page, [&clock(), &unprotected]);
+    let mut writer = TextWriter::default();
+    urgent(&mut writer, [&clock(), &unprotected]);
 
-    assert!(page.text.lines().next().unwrap().contains("eu:shop/db: all data"), "{}", page.text);
+    let text = writer.finish().to_string();
+    assert!(text.lines().next().unwrap().contains("eu:shop/db: all data"), "{text}");
 }
 
 #[test]
-fn an_outage_reads_from_the_risk_to_what_is_believed() {
+fn details_start_with_the_deadline_and_end_with_assumptions() {
     assert_eq!(
         lines(&clock()),
         [
@@ -65,29 +66,30 @@ fn an_outage_reads_from_the_risk_to_what_is_believed() {
 }
 
 #[test]
-fn a_duration_is_told_in_its_two_largest_units() {
-    let shown = [-5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000].map(lasting);
-    let words =
+fn a_duration_has_its_two_largest_units() {
+    let formatted = [-5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000].map(lasting);
+    let expected =
         ["less than a minute", "less than a minute", "1 min", "41 min", "1 h", "7 h 12 min", "1 d", "3 d 7 h", "365 d"];
-    assert_eq!(shown, words);
+    assert_eq!(formatted, expected);
 }
 
 #[test]
-fn no_good_backup_puts_everything_at_risk_and_git_alone_says_nothing_of_it() {
-    let of = |clock: RiskClock| ClockReport::of(&clock, "pxc/cluster1");
+fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
+    let report = |clock: RiskClock| ClockReport::of(&clock, "pxc/cluster1");
     let restorable = None;
     let at_risk_seconds = None;
-    let bare = RiskClock { restorable, at_risk_seconds, newest_backup: None, act_before: None, ..clock().clock };
-    assert_eq!(lines(&of(bare.clone()))[0], "at risk now: all data: there is no usable backup");
-    let git = RiskClock { from: ClockFrom::Git, binlogs: None, lifecycle: None, ..bare };
-    assert_eq!(lines(&of(git))[0], "point in time: reaches to 2026-11-22 03:01 UTC");
+    let without_backup =
+        RiskClock { restorable, at_risk_seconds, newest_backup: None, act_before: None, ..clock().clock };
+    assert_eq!(lines(&report(without_backup.clone()))[0], "at risk now: all data: there is no usable backup");
+    let git = RiskClock { from: ClockFrom::Git, binlogs: None, lifecycle: None, ..without_backup };
+    assert_eq!(lines(&report(git))[0], "point in time: reaches to 2026-11-22 03:01 UTC");
 }
 
 #[test]
-fn what_is_over_is_told_as_over() {
+fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     let mut clock = clock();
-    let act = clock.clock.act_before.as_mut().unwrap();
-    act.is_past = true;
+    let deadline = clock.clock.act_before.as_mut().unwrap();
+    deadline.is_past = true;
     assert!(lines(&clock)[0].contains("nodes may have purged binlogs"), "{}", lines(&clock)[0]);
     clock.clock.act_before.as_mut().unwrap().reason = FirstLoss::NewestExpires;
     assert!(lines(&clock)[0].ends_with("the bucket's lifecycle rule may have deleted the newest good backup"));
@@ -102,7 +104,7 @@ fn what_is_over_is_told_as_over() {
 }
 
 #[test]
-fn what_only_a_failed_storage_holds_is_not_told_as_restorable() {
+fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     let mut clock = clock();
     let point = |at: &str, needs: Option<&str>| Restorable {
         at: at.parse().unwrap(),
@@ -113,14 +115,14 @@ fn what_only_a_failed_storage_holds_is_not_told_as_restorable() {
     clock.clock.restorable = Some(point("2026-11-22T03:01:00Z", Some("minio-a")));
     clock.clock.restorable_without_failed = Some(point("2026-11-19T03:07:00Z", None));
     clock.clock.point_in_time.failed_storage = Some("minio-a-binlogs".to_owned());
-    let now = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
-    assert_eq!(lines(&clock)[1], format!("{now}only to 2026-11-19 03:07 UTC (end of `cron-a`)"));
+    let risk = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
+    assert_eq!(lines(&clock)[1], format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)"));
     assert_eq!(
         lines(&clock)[3],
         "point in time: reaches to 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
     );
     (clock.clock.restorable_without_failed, clock.clock.newest_elsewhere) = (None, None);
-    assert_eq!(lines(&clock)[1], format!("{now}nothing can be restored"));
+    assert_eq!(lines(&clock)[1], format!("{risk}nothing can be restored"));
     let newest = "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); none on another storage";
     assert_eq!(lines(&clock)[2], newest);
 }

@@ -1,7 +1,6 @@
-//! What `leeward diagnose` says, for people, pull requests and programs. Comes after [`crate::diagnose`], whose words it
-//! writes out; `plan` and `propose` read the JSON again.
+//! The report of `leeward diagnose`. `plan` and `propose` read its JSON form with `--diagnosis`.
 
-mod keep;
+mod keep_data;
 mod text;
 
 use jiff::Timestamp;
@@ -10,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::clock::ClockReport;
 use super::finding::FindingLine;
-use super::{Report, next_step};
+use super::{Report, StyledText, next_step};
 use crate::diagnose::{
     Cause, Cite, Confidence, Contradiction, Diagnosis, Evidence, Going, Good, Mismatch, Observed, PlaceSeen, Remedy,
     Side, Since, Site, Suspect,
@@ -18,54 +17,52 @@ use crate::diagnose::{
 use crate::model::live::Reason;
 use crate::suggestion::Hint;
 
-/// What to do if no other S3 storage is known.
-const BUFFERED: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
+const ADVICE_BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
                         backups are on S3 again";
-/// What to do if the logs blame a storage that works from here.
-const DOUBTFUL: &str = "let one backup run and read its log: if it succeeds, the storage works again; if it fails, only the \
+/// The logs blame a storage that leeward's own probe can use.
+const ADVICE_PROBE_SUCCEEDED: &str = "let one backup run and read its log: if it succeeds, the storage works again; if it fails, only the \
                         cluster cannot use the storage";
-/// What to do if only a client outside of the cluster saw a problem, which has other explanations.
-const TOO_LITTLE: &str = "check scheme, host and port of the endpoint, and any proxy in front of it; no backup logged the \
+/// Only a client outside the cluster saw the problem.
+const ADVICE_ONLY_PROBE_FAILED: &str = "check scheme, host and port of the endpoint, and any proxy in front of it; no backup logged the \
                           problem, only another client, which is not enough to move backups";
-/// What to do if a key was refused that backups may not use.
-const OTHER_KEY: &str = "try the key that backups use: the refused one may be another";
-/// What to do if a signature was refused and nobody tried the key.
-const SIGNED: &str = "try the key from here, without a proxy in front of the storage: if it works, the proxy changes the \
+/// The storage refused a key that may not be the one that backups use.
+const ADVICE_OTHER_KEY: &str = "try the key that backups use: the refused one may be another";
+/// The storage refused a signature, and no probe has tried the key.
+const ADVICE_POSSIBLE_PROXY: &str = "try the key from here, without a proxy in front of the storage: if it works, the proxy changes the \
                       requests; if it is refused, give backups the secret key that belongs to the access key";
-/// What to know if nothing is wrong and no write was tried.
-const UNWRITTEN: &str = "no write was tried, and a full storage can still be read";
+const ADVICE_WRITE_UNTESTED: &str = "no write was tried, and a full storage can still be read";
 
-/// What `diagnose` says.
+/// The result of `leeward diagnose`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DiagnosisReport {
-    /// The cause that leads.
+    /// The most likely cause.
     #[serde(flatten)]
     pub leading: SuspectLine,
-    /// On which side it lies.
+    /// The component that is at fault.
     pub side: Side,
     /// The clusters and storages in question, as far as they are known.
     #[serde(default)]
     pub subject: SubjectLine,
-    /// What has to be done.
+    /// The kind of remedy.
     pub calls_for: Remedy,
-    /// What that means, in a sentence.
+    /// The remedy in a sentence.
     pub advice: String,
     /// Other possible causes, the likeliest first.
     pub others: Vec<SuspectLine>,
-    /// Problems that are over, as far as the evidence shows.
+    /// Problems that have ended, as far as the evidence shows.
     pub over: Vec<SuspectLine>,
-    /// The contradiction between the pods' logs and the probe from here.
+    /// A contradiction between the pods' logs and leeward's probe.
     #[serde(default)]
     pub contradiction: Option<ContradictionLine>,
-    /// What the probes from here found, which may differ from what the pods see.
+    /// The results of leeward's probes, which may differ from what the pods see.
     #[serde(default)]
     pub places: Vec<PlaceSeen>,
-    /// Whether backups can move to the storage that was probed, if that was asked.
+    /// With `--as-target`, whether backups can move to the probed storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<TargetLine>,
-    /// Notes for reading this.
+    /// Remarks on the evidence and its limits.
     pub notes: Vec<String>,
-    /// What the cluster's objects show, if the cluster was read.
+    /// The state of the cluster's objects, if they were read.
     #[serde(default)]
     pub site: Option<SiteReport>,
     /// Failures of other storages of the cluster, the most certain first.
@@ -76,7 +73,7 @@ pub struct DiagnosisReport {
     pub clock: Vec<ClockReport>,
     /// The logs that were read.
     pub looked_at: Vec<SourceLine>,
-    /// What to type next, if anything has to be done.
+    /// The next command, if anything has to be done.
     #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
@@ -91,7 +88,7 @@ pub struct TargetLine {
     pub region: String,
 }
 
-/// What a diagnosis is about.
+/// The clusters and storages that were diagnosed.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SubjectLine {
     /// The clusters: `[ROOT:][NAMESPACE/]NAME`; empty if not known.
@@ -100,12 +97,12 @@ pub struct SubjectLine {
     pub storages: Vec<String>,
 }
 
-/// A cause that evidence names.
+/// A possible cause with its evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SuspectLine {
     /// The cause.
     pub cause: Cause,
-    /// How sure.
+    /// How certain the cause is.
     pub confidence: Confidence,
     /// The cause in a sentence.
     pub claim: String,
@@ -113,94 +110,94 @@ pub struct SuspectLine {
     pub endpoint: Option<String>,
     /// The operations of S3 that the evidence names.
     pub operations: Vec<String>,
-    /// The lines that say it best.
+    /// The log lines that show the cause best.
     pub evidence: Vec<Cite>,
-    /// How many lines say it.
+    /// The number of log lines that show it.
     pub lines: u64,
 }
 
-/// That the logs and the probe do not fit together.
+/// A contradiction between the logs and the probe.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ContradictionLine {
     #[serde(flatten)]
     pub found: Contradiction,
-    /// What that means, in a sentence.
+    /// The contradiction in a sentence.
     pub says: String,
 }
 
-/// What surrounds the cause.
+/// The state of the cluster's objects. "The endpoint" is that of the failing storage.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SiteReport {
     /// The cluster: `namespace/name`.
     pub cluster: String,
     /// When its objects were read.
     pub at: Timestamp,
-    /// What was read of them: `3 Backups, 2 Jobs`.
+    /// The objects that were read: `3 Backups, 2 Jobs`.
     pub objects: String,
     /// The storages on the same endpoint, the failing one first.
     pub storages: Vec<String>,
     /// The endpoint that they share, if it is known: host and port.
     pub endpoint: Option<String>,
-    /// Since when backups fail there.
+    /// When backups to the endpoint began to fail.
     pub since: Option<Since>,
-    /// The last good backup there.
+    /// The last successful backup to the endpoint.
     pub last_good: Option<Good>,
-    /// The Backups there that are being deleted with their data.
+    /// The Backups on the endpoint that are being deleted with their data.
     pub being_deleted: Vec<Going>,
     /// The commands that keep that data.
     pub keep_commands: Vec<String>,
-    /// What else keeps backups from succeeding, and what has to be known when reading this.
+    /// Other obstacles to a backup, and remarks.
     pub findings: Vec<FindingLine>,
-    /// What is not at fault, as far as the objects tell.
+    /// The causes that the objects rule out.
     pub not: Vec<String>,
-    /// What could not be seen.
+    /// The objects and logs that could not be read.
     pub unseen: Vec<UnseenLine>,
 }
 
-/// Something that could not be seen.
+/// An object or log that could not be read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnseenLine {
-    /// What.
+    /// Its description.
     pub what: String,
     /// Why it could not be read.
     pub reason: Reason,
-    /// Why.
+    /// The error message.
     pub fact: String,
-    /// What solves it.
+    /// The suggested fix.
     pub hint: Option<Hint>,
 }
 
-/// What fails at another place.
+/// A failure on another endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ElsewhereLine {
-    /// The storages there.
+    /// The storages on that endpoint.
     pub storages: Vec<String>,
-    /// The cause that leads there.
+    /// The most likely cause.
     pub suspect: SuspectLine,
 }
 
-/// Something that was looked at.
+/// A log that was read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SourceLine {
-    /// What it is called.
+    /// Its name.
     pub name: String,
     /// How many lines it has.
     pub lines: u64,
 }
 
 impl DiagnosisReport {
-    /// Returns the report of a diagnosis.
+    // RENAME: new
     pub fn of(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
         let leading = &diagnosis.leading;
         let cause = leading.cause;
-        let is_doubtful = diagnosis.contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
-        let is_unwritten = cause == Cause::Healthy && leading.confidence == Confidence::Possible;
+        let only_logs_fail = diagnosis.contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
+        let is_write_untested = cause == Cause::Healthy && leading.confidence == Confidence::Possible;
         let (calls_for, advice) = match cause.remedy() {
-            _ if is_doubtful => (Remedy::LookFurther, DOUBTFUL),
-            Remedy::Failover if leading.is_only_possible_from_here() => (Remedy::LookFurther, TOO_LITTLE),
-            Remedy::Rotate if leading.may_be_a_proxy() => (Remedy::LookFurther, SIGNED),
-            Remedy::Rotate if leading.is_only_possible_from_here() => (Remedy::LookFurther, OTHER_KEY),
-            remedy if is_unwritten => (remedy, UNWRITTEN),
+            _ if only_logs_fail => (Remedy::LookFurther, ADVICE_PROBE_SUCCEEDED),
+            Remedy::Failover if leading.is_only_possible_from_here() => (Remedy::LookFurther, ADVICE_ONLY_PROBE_FAILED),
+            Remedy::Rotate if leading.may_be_a_proxy() => (Remedy::LookFurther, ADVICE_POSSIBLE_PROXY),
+            Remedy::Rotate if leading.is_only_possible_from_here() => (Remedy::LookFurther, ADVICE_OTHER_KEY),
+            remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
             remedy => (remedy, cause.advice()),
         };
         let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::of).collect();
@@ -208,8 +205,8 @@ impl DiagnosisReport {
         let site = diagnosis.site.as_ref();
         let storage = evidence.storage.as_ref().or(site.and_then(|site| site.storages.first()));
         if let (Some(site), Some(storage), Side::Storage) = (site, storage, cause.side()) {
-            let named = format!("storage `{storage}` of {} ", site.cluster);
-            line.claim = line.claim.replacen("the storage ", &named, 1);
+            let subject = format!("storage `{storage}` of {} ", site.cluster);
+            line.claim = line.claim.replacen("the storage ", &subject, 1);
         }
         Self {
             leading: line,
@@ -227,7 +224,10 @@ impl DiagnosisReport {
             elsewhere: diagnosis
                 .elsewhere
                 .iter()
-                .map(|one| ElsewhereLine { storages: one.storages.clone(), suspect: SuspectLine::of(&one.suspect) })
+                .map(|entry| ElsewhereLine {
+                    storages: entry.storages.clone(),
+                    suspect: SuspectLine::of(&entry.suspect),
+                })
                 .collect(),
             clock: Vec::new(),
             looked_at: evidence
@@ -240,14 +240,16 @@ impl DiagnosisReport {
     }
 
     /// Adds the clusters and storages in question: the named storage, then those that the cluster has on the same endpoint.
+    // RENAME: set_subject
     pub fn about(&mut self, clusters: &[String], storage: Option<&String>) {
         let mut storages: Vec<String> = storage.into_iter().cloned().collect();
-        let of_place = self.site.iter().flat_map(|site| &site.storages);
-        storages.extend(of_place.filter(|name| Some(*name) != storage).cloned());
+        let on_same_endpoint = self.site.iter().flat_map(|site| &site.storages);
+        storages.extend(on_same_endpoint.filter(|name| Some(*name) != storage).cloned());
         self.subject = SubjectLine { clusters: clusters.to_vec(), storages };
     }
 
-    /// Says whether backups can move to the storage that was probed. Nothing moves away from one that does not work.
+    /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is not the remedy.
+    // RENAME: set_target_result
     pub fn judge(&mut self, region: String) {
         if matches!(self.calls_for, Remedy::Failover | Remedy::Buffer) {
             self.calls_for = Remedy::FixWiring;
@@ -256,30 +258,35 @@ impl DiagnosisReport {
         self.target = Some(TargetLine { works: self.leading.cause == Cause::Healthy, region });
     }
 
-    /// Says that backups have left the place that fails: nothing is moved away from there again.
-    pub fn leave(&mut self, fact: String, next: String) {
+    /// Replaces the advice to recover, for a storage that the backups have already left.
+    // RENAME: mark_already_recovered
+    pub fn leave(&mut self, advice: String, next: impl Into<Hint>) {
         if self.calls_for.action().is_some() {
-            (self.calls_for, self.advice, self.next) = (Remedy::LookFurther, fact, Some(next.into()));
+            self.calls_for = Remedy::LookFurther;
+            self.advice = advice;
+            self.next = Some(next.into());
         }
     }
 
-    /// Adapts the remedy to the targets of this repository, and adds what a person has to choose.
+    /// Replaces a failover with `remedy`, for a repository that has no S3 target, and adds notes.
+    // RENAME: adapt_to_targets
     pub fn adapt(&mut self, remedy: Option<Remedy>, notes: Vec<String>) {
         if let Some(remedy) = remedy.filter(|_| self.calls_for == Remedy::Failover) {
             self.calls_for = remedy;
-            BUFFERED.clone_into(&mut self.advice);
+            ADVICE_BUFFER.clone_into(&mut self.advice);
         }
         self.notes.extend(notes);
     }
 }
 
 impl SuspectLine {
+    // RENAME: new
     fn of(suspect: &Suspect) -> Self {
         let mut evidence: Vec<Cite> = Vec::new();
-        for cite in &suspect.cites {
-            // A line that two rows match is one line.
-            if !evidence.iter().any(|known| (known.at(), &known.text) == (cite.at(), &cite.text)) {
-                evidence.push(cite.clone());
+        for citation in &suspect.cites {
+            // Two signatures can match the same line.
+            if !evidence.iter().any(|known| (known.at(), &known.text) == (citation.at(), &citation.text)) {
+                evidence.push(citation.clone());
             }
         }
         Self {
@@ -295,6 +302,7 @@ impl SuspectLine {
 }
 
 impl SiteReport {
+    // RENAME: new
     fn of(site: &Site, observed: &Observed) -> Self {
         let counts = [
             (observed.backups.len(), "Backup"),
@@ -302,12 +310,12 @@ impl SiteReport {
             (observed.pods.len() + observed.collectors.len() + observed.operators.len(), "pod"),
             (observed.events.len(), "warning"),
         ];
-        let objects = counts.map(|(count, word)| format!("{count} {word}{}", if count == 1 { "" } else { "s" }));
-        let unseen = |one: &crate::diagnose::Unseen| UnseenLine {
-            what: one.what.clone(),
-            reason: one.trouble.reason,
-            fact: one.trouble.fact.clone(),
-            hint: one.trouble.hint.clone(),
+        let objects = counts.map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
+        let unseen = |entry: &crate::diagnose::Unseen| UnseenLine {
+            what: entry.what.clone(),
+            reason: entry.trouble.reason,
+            fact: entry.trouble.fact.clone(),
+            hint: entry.trouble.hint.clone(),
         };
         Self {
             cluster: site.cluster.clone(),
@@ -318,7 +326,7 @@ impl SiteReport {
             since: site.since.clone(),
             last_good: site.last_good.clone(),
             being_deleted: site.going.clone(),
-            keep_commands: keep::commands(&site.namespace, &site.going),
+            keep_commands: keep_data::commands(&site.namespace, &site.going),
             findings: site.findings.iter().map(FindingLine::of).collect(),
             not: site.cleared.clone(),
             unseen: site.unseen.iter().map(unseen).collect(),
@@ -333,7 +341,7 @@ impl Report for DiagnosisReport {
         self.leading.cause.name().to_owned()
     }
 
-    fn text(&self, with_details: bool) -> String {
+    fn styled_text(&self, with_details: bool) -> StyledText {
         text::diagnosis(self, with_details)
     }
 }

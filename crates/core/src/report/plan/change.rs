@@ -1,4 +1,4 @@
-//! What changes, a line or two for each change.
+//! Formats the changes of a plan for `--details`.
 
 use serde_json::Value;
 
@@ -9,29 +9,28 @@ use crate::plan::Change;
 pub(super) fn lines(change: &Change) -> Vec<String> {
     match change {
         Change::AddStorage { name, value, .. } => {
-            vec![format!("storage   + {name}"), format!("          {}", place_of(value))]
+            vec![format!("storage   + {name}"), format!("          {}", describe_location(value))]
         }
         Change::RemoveStorage { name } => vec![format!("storage   - {name}")],
         Change::SetStorageField { storage, field, was, now } => {
             let field = field.join(".");
-            vec![format!("storage   {storage}: {field} {} → {}", shown(was.as_ref()), shown(Some(now)))]
+            vec![format!("storage   {storage}: {field} {} → {}", format_value(was.as_ref()), format_value(Some(now)))]
         }
         Change::MoveSchedule { was, now } => {
             let renamed = if was.name == now.name { String::new() } else { format!(", renamed {}", now.name) };
             let moved = format!("schedule  {}: {} → {}{renamed}", was.name, was.storage, now.storage);
             let before = retention(&was.value);
             let after = retention(&now.value);
-            let kept = (before != after).then(|| format!("          retention {before} → {after}"));
-            std::iter::once(moved).chain(kept).collect()
+            let retention_change = (before != after).then(|| format!("          retention {before} → {after}"));
+            std::iter::once(moved).chain(retention_change).collect()
         }
         Change::SetPitr { field, was, now } => {
-            vec![format!("pitr      {field} {} → {}", shown(was.as_ref()), shown(Some(now)))]
+            vec![format!("pitr      {field} {} → {}", format_value(was.as_ref()), format_value(Some(now)))]
         }
     }
 }
 
-/// Returns where the bytes of a new storage go.
-fn place_of(value: &Value) -> String {
+fn describe_location(value: &Value) -> String {
     let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).unwrap_or("default");
     if value.get("type").and_then(Value::as_str) == Some("filesystem") {
         let claim = "/volume/persistentVolumeClaim";
@@ -42,8 +41,7 @@ fn place_of(value: &Value) -> String {
     format!("s3 {}, bucket {}", shown_url(text("/s3/endpointUrl")), text("/s3/bucket"))
 }
 
-/// Returns a value for people.
-fn shown(value: Option<&Value>) -> String {
+fn format_value(value: Option<&Value>) -> String {
     match value {
         None => "unset".to_owned(),
         Some(Value::String(text)) => text.clone(),
@@ -51,12 +49,12 @@ fn shown(value: Option<&Value>) -> String {
     }
 }
 
-/// Returns the retention of a schedule for people.
+/// Formats the retention of a schedule, from `retention` or the older field `keep`.
 pub(super) fn retention(schedule: &Value) -> String {
     match (schedule.get("retention"), schedule.get("keep")) {
         (Some(retention), _) => {
             let deletes = retention.get("deleteFromStorage").and_then(Value::as_bool) != Some(false);
-            let count = shown(retention.get("count"));
+            let count = format_value(retention.get("count"));
             if deletes { count } else { format!("{count} (data kept)") }
         }
         (None, Some(keep)) => keep.to_string(),

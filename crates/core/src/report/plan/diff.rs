@@ -1,14 +1,15 @@
-//! What changes in a file, by lines: the difference itself, and how many lines come and go.
+//! Line diffs of the files and objects that a plan changes.
 
 use crate::kustomize::encoding::likely_text;
 
 /// Returns the unified diff of two texts with three lines of context.
+// RENAME: unified_diff
 pub fn unified(before: &str, after: &str, name: &str) -> String {
     let diff = similar::TextDiff::from_lines(before, after);
     diff.unified_diff().context_radius(3).header(&format!("{name} (base)"), &format!("{name} (plan)")).to_string()
 }
 
-/// Returns how many lines of a file come and go: `+ 2 lines`, `+ 2 - 1 lines`.
+/// Summarizes the added and removed lines of a file: `+ 2 lines`, `+ 2 - 1 lines`.
 pub fn changed_lines(before: &[u8], after: &[u8]) -> String {
     let before = likely_text(before);
     let after = likely_text(after);

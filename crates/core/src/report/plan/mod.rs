@@ -1,5 +1,4 @@
-//! What `leeward plan` and `leeward propose` say: for each cluster what changes and what the guards saw, the files, the proof,
-//! and what became of the proposal. Comes after [`crate::plan`]. Must never show a plan that a guard refused as one that holds.
+//! The report of `leeward plan` and `leeward propose`. The field names are part of the JSON output.
 
 mod change;
 mod diff;
@@ -11,60 +10,52 @@ use serde::Serialize;
 
 use super::clock::ClockReport;
 use super::revision::BaseLine;
-use super::{Report, next_step};
+use super::{Report, StyledText, next_step};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
 use crate::plan::Change;
 use crate::suggestion::Hint;
 
-/// What `plan` and `propose` say.
+/// A planned recovery, and for `propose` its commit and pull request.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct PlanReport {
     pub incident: String,
-    /// What is done.
     pub action: Action,
     pub stage: Stage,
     /// The storage that failed.
     pub storage: String,
-    /// Where backups go.
+    /// The name of the storage or target that backups move to.
     pub target: String,
     pub reason: String,
-    /// The base: its name and commit.
     pub base: BaseLine,
-    /// Which builder built.
+    /// The Kustomize implementation that built the result.
     pub builder: String,
-    /// One part a cluster.
     pub clusters: Vec<ClusterReport>,
-    /// How much time there was when the incident was diagnosed, a clock for each cluster that was looked at.
+    /// The risk clock of each diagnosed cluster, at the time of the diagnosis.
     pub clock: Vec<ClockReport>,
-    /// What the whole run found.
+    /// The findings that do not belong to one cluster.
     pub findings: Vec<Finding>,
     /// The files that change; empty if the plan is refused or the base has them already.
     pub files: Vec<FileLine>,
-    /// How far the proof got.
     pub proof: Proof,
-    /// What `propose` committed.
     pub proposal: Option<ProposalLine>,
-    /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
-    /// The lines of a script that makes the change without Git, if that was asked for.
+    /// The lines of the script for `--direct`, which makes the change without Git.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub direct: Vec<String>,
-    /// Why the plan is refused, or why the remote or the forge has not taken it; `None` if all went well.
+    /// Why leeward refused the plan, or why the push or the pull request failed.
     pub refusal: Option<RefusalLine>,
 }
 
-/// Why a plan is not carried out.
+/// The error that ended the run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct RefusalLine {
-    /// The fact.
     pub error: String,
-    /// What solves it.
     pub hint: Option<Hint>,
 }
 
-/// What `propose` came to.
+/// The commit of a proposal, and where it was published.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct ProposalLine {
     /// `committed`, `already proposed` or `in the base`.
@@ -78,53 +69,53 @@ pub struct ProposalLine {
     pub remote: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pull_request: Option<PullLine>,
-    /// The page on which a person opens the pull request, if leeward could not.
+    /// The URL for opening the pull request by hand, if leeward could not open it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compare_url: Option<String>,
 }
 
 /// A pull request after a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// RENAME: PullRequestResult
 pub struct PullLine {
     pub number: u64,
-    /// Its page.
     pub url: String,
-    /// What was done: `created`, `updated`, `reopened`, `closed`, `none`.
+    /// The operation of this run: `created`, `updated`, `reopened`, `closed` or `none`.
     pub operation: String,
-    /// Where it stands: `open`, `draft`, `closed`, `merged`.
+    /// `open`, `draft`, `closed` or `merged`.
     pub state: String,
     /// The commit of the merge, if the forge names it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub merged_as: Option<String>,
 }
 
-/// How far a proof got.
+/// The result of building the changed files and comparing the build with the plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
+// RENAME: BuildProof
 pub enum Proof {
-    /// Built again, every post-condition holds.
+    /// The build meets every postcondition.
     Holds {
-        /// How many.
+        /// The number of postconditions.
         conditions: usize,
         /// How many roots read a changed file and could not be built before either.
         #[serde(skip_serializing_if = "is_zero")]
         unbuilt: usize,
     },
-    /// A guard refused: nothing was built.
+    /// The plan was refused, so nothing was built.
     NotTried,
 }
 
-/// Returns whether a number says nothing.
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes fields so")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference to the field")]
 fn is_zero(number: &usize) -> bool {
     *number == 0
 }
 
-/// What changes for one cluster.
+/// The plan for one cluster.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ClusterReport {
     pub cluster: String,
-    /// Which stage of how many.
+    /// The two numbers of "step 1 of 2".
     pub stage_number: (u8, u8),
     /// The storages that the failure covers.
     pub from: Vec<String>,
@@ -132,11 +123,10 @@ pub struct ClusterReport {
     /// Schedules that stay as they are.
     pub unchanged_schedules: Vec<String>,
     pub is_refused: bool,
-    /// What the guards saw.
     pub findings: Vec<Finding>,
-    /// How the overlay takes effect, and why not in the usual way.
+    /// How the kustomization includes the overlay, with the reason if it is not as a component.
     pub activation: Option<String>,
-    /// Unified diff of the object, masked.
+    /// A unified diff of the cluster object, with secrets redacted.
     pub diff: String,
 }
 
@@ -144,20 +134,20 @@ pub struct ClusterReport {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FileLine {
     pub path: String,
-    /// `new`, `removed`, `+ 2 lines`.
+    /// The kind of change: `new`, `removed`, `+ 2 lines`.
     pub what: String,
 }
 
 impl Report for PlanReport {
     const KIND: &'static str = "Plan";
 
-    /// Returns what is proposed: `Failover: incident minio-a-1122, stage protect`.
+    /// Returns, for example, `Failover: incident minio-a-1122, stage protect`.
     fn heading(&self) -> String {
         let (first, rest) = self.action.word().split_at(1);
         format!("{}{rest}: incident {}, stage {}", first.to_uppercase(), self.incident, self.stage.word())
     }
 
-    fn text(&self, with_details: bool) -> String {
+    fn styled_text(&self, with_details: bool) -> StyledText {
         text::plan(self, with_details)
     }
 }

@@ -1,4 +1,4 @@
-//! The plan for people: what became of it, what moves, what is at risk, what was not checked, what to type next.
+//! The text output of `leeward plan` and `leeward propose`.
 
 use std::collections::BTreeSet;
 use std::slice;
@@ -10,12 +10,13 @@ use crate::model::finding::Level;
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
 use crate::plan::Change;
-use crate::report::clock;
 use crate::report::finding::FindingLine;
+use crate::report::phrases::counted;
 use crate::report::revision::short;
-use crate::report::text::{Page, counted};
+use crate::report::writer::TextWriter;
+use crate::report::{Style, StyledText, clock};
 
-/// What notes say was not checked, by their ids.
+/// The ids of notes about skipped checks, each with its phrase in the row `unchecked`.
 const UNCHECKED: [(&str, &str); 7] = [
     ("secret-declared", "whether the Secret exists"),
     ("not-checked", "running backups and restores"),
@@ -26,45 +27,68 @@ const UNCHECKED: [(&str, &str); 7] = [
     ("version-assumed", "the operator's version"),
 ];
 
-pub(super) fn plan(report: &PlanReport, with_details: bool) -> String {
+// RENAME: render
+pub(super) fn plan(report: &PlanReport, with_details: bool) -> StyledText {
     if !report.direct.is_empty() {
-        return script(report);
+        return StyledText::plain(render_direct_script(report));
     }
-    let mut page = Page::default();
-    report.proposal.iter().for_each(|proposal| proposed(&mut page, proposal));
-    page.sentence(&headline(report));
+
+    let mut writer = TextWriter::default();
+    if let Some(proposal) = &report.proposal {
+        write_proposal(&mut writer, proposal);
+    }
+
+    let is_refused = report.clusters.iter().any(|cluster| cluster.is_refused);
+    writer.styled_sentence(if is_refused { Style::Error } else { Style::Plain }, &headline(report));
     if with_details {
-        details(&mut page, report);
+        write_details(&mut writer, report);
     } else {
-        page.alike(report.clusters.iter().map(|cluster| (cluster.cluster.clone(), moved(report, cluster))));
-        let of_clusters = report.clusters.iter();
-        let of_clusters = of_clusters.flat_map(|one| one.findings.iter().map(|found| (one.cluster.as_str(), found)));
-        let findings: Vec<_> = of_clusters.chain(report.findings.iter().map(|found| ("", found))).collect();
-        let lines = findings.iter().map(|(cluster, finding)| (*cluster, FindingLine::of(finding)));
-        page.urgent(report.clusters.len(), lines);
-        clock::urgent(&mut page, &report.clock);
-        let space = findings.iter().filter(|(_, finding)| finding.id == "buffer-capacity");
-        page.rows(
-            "space",
-            space.map(|(_, finding)| format!("{} for each cluster", finding.fact)).collect::<BTreeSet<_>>(),
-        );
-        let notes = findings.iter().filter(|(_, finding)| finding.level == Level::Note);
-        let notes: BTreeSet<(&str, &String)> = notes.map(|(_, finding)| (finding.id, &finding.fact)).collect();
-        let is_there = |id: &str| notes.iter().any(|(note, _)| *note == id);
-        let unchecked: Vec<&str> = UNCHECKED.iter().filter(|(id, _)| is_there(id)).map(|(_, what)| *what).collect();
-        page.rows("unchecked", Some(unchecked.join(", ")).filter(|text| !text.is_empty()));
-        let files = (!report.files.is_empty()).then(|| counted(report.files.len(), "file, ", "files, "));
-        let notes = counted(notes.len(), "note", "notes");
-        page.line(&format!("{} {}{notes}: --details", checked(report), files.unwrap_or_default()));
+        write_summary(&mut writer, report);
     }
-    page.next(&report.next);
-    page.text
+
+    writer.next(&report.next);
+    writer.finish()
 }
 
-/// Returns the change as a script: whatever is no command is a comment.
-fn script(report: &PlanReport) -> String {
-    let of_clusters = report.clusters.iter().flat_map(|cluster| &cluster.findings);
-    let warnings = of_clusters.chain(&report.findings).filter(|finding| finding.level == Level::Warn);
+fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
+    writer.alike(report.clusters.iter().map(|cluster| (cluster.cluster.clone(), summarize_changes(report, cluster))));
+
+    let mut findings = Vec::new();
+    for cluster in &report.clusters {
+        findings.extend(cluster.findings.iter().map(|finding| (cluster.cluster.as_str(), finding)));
+    }
+    findings.extend(report.findings.iter().map(|finding| ("", finding)));
+    writer
+        .urgent(report.clusters.len(), findings.iter().map(|(cluster, finding)| (*cluster, FindingLine::of(finding))));
+    clock::urgent(writer, &report.clock);
+
+    let mut capacities = BTreeSet::new();
+    let mut notes = BTreeSet::new();
+    for (_, finding) in findings {
+        if finding.id == "buffer-capacity" {
+            capacities.insert(format!("{} for each cluster", finding.fact));
+        }
+        if finding.level == Level::Note {
+            notes.insert((finding.id, &finding.fact));
+        }
+    }
+    writer.rows("space", capacities);
+
+    let has_note = |wanted: &str| notes.iter().any(|(id, _)| *id == wanted);
+    let unchecked: Vec<&str> = UNCHECKED.iter().filter(|(id, _)| has_note(id)).map(|(_, phrase)| *phrase).collect();
+    if !unchecked.is_empty() {
+        writer.rows("unchecked", [unchecked.join(", ")]);
+    }
+
+    let files = if report.files.is_empty() { String::new() } else { counted(report.files.len(), "file, ", "files, ") };
+    let notes = counted(notes.len(), "note", "notes");
+    writer.line(&format!("{} {files}{notes}: --details", describe_proof(report)));
+}
+
+/// Returns the script for `--direct`, with the headline and the warnings as shell comments.
+fn render_direct_script(report: &PlanReport) -> String {
+    let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
+    let warnings = cluster_findings.chain(&report.findings).filter(|finding| finding.level == Level::Warn);
     let warnings: BTreeSet<String> = warnings.map(|finding| comment(&format!("warning: {}", finding.fact))).collect();
     let first = comment(&format!("{}, without Git. Read this script, then run it with sh.", headline(report)));
     let lines = [first].into_iter().chain(warnings).chain(report.direct.iter().cloned());
@@ -72,56 +96,66 @@ fn script(report: &PlanReport) -> String {
 }
 
 /// Writes everything about each cluster, then about the run.
-fn details(page: &mut Page, report: &PlanReport) {
+fn write_details(writer: &mut TextWriter, report: &PlanReport) {
     for cluster in &report.clusters {
-        page.line("");
-        page.line(&format!("{}{}", cluster.cluster, if cluster.is_refused { ": refused" } else { "" }));
+        writer.line("");
+        writer.line(&format!("{}{}", cluster.cluster, if cluster.is_refused { ": refused" } else { "" }));
         let unchanged = cluster.unchanged_schedules.iter().map(|name| format!("schedule  {name} unchanged"));
-        page.exact("changes", cluster.changes.iter().flat_map(change::lines).chain(unchanged));
-        page.exact("active by", &cluster.activation);
-        page.findings(cluster.findings.iter().map(FindingLine::of));
-        page.exact("diff", cluster.diff.lines().map(|line| format!("  {line}")));
+        writer.exact("changes", cluster.changes.iter().flat_map(change::lines).chain(unchanged));
+        writer.exact("active by", &cluster.activation);
+        writer.findings(cluster.findings.iter().map(FindingLine::of));
+        for line in cluster.diff.lines() {
+            let style = match line.chars().next() {
+                Some('+') => Style::Added,
+                Some('-') => Style::Removed,
+                _ => Style::Plain,
+            };
+            writer.styled_row("diff", style, &format!("  {line}"));
+        }
     }
-    page.line("");
+    writer.line("");
     let base = format!("{} {}", report.base.name, short(&report.base.commit));
-    page.exact("incident", [format!("{}, base {}, built by {}", report.incident, base.trim_end(), report.builder)]);
-    page.exact("reason", Some(&report.reason).filter(|reason| !reason.is_empty()));
-    page.rows("clock", report.clock.iter().flat_map(clock::lines));
-    page.findings(report.findings.iter().map(FindingLine::of));
-    page.exact("proven", [checked(report)]);
+    writer.exact("incident", [format!("{}, base {}, built by {}", report.incident, base.trim_end(), report.builder)]);
+    writer.exact("reason", Some(&report.reason).filter(|reason| !reason.is_empty()));
+    writer.rows("clock", report.clock.iter().flat_map(clock::lines));
+    writer.findings(report.findings.iter().map(FindingLine::of));
+    writer.exact("proven", [describe_proof(report)]);
     let width = report.files.iter().map(|file| file.path.chars().count()).max().unwrap_or_default();
-    page.exact("files", report.files.iter().map(|file| format!("{:<width$}  {}", file.path, file.what)));
+    writer.exact("files", report.files.iter().map(|file| format!("{:<width$}  {}", file.path, file.what)));
 }
 
-/// Returns what the plan does, and at which step of the recovery.
+/// Returns a sentence with the plan's action and its step in the recovery.
 fn headline(report: &PlanReport) -> String {
     let from = &report.storage;
-    let whose = match report.clusters.as_slice() {
-        [one] => one.cluster.clone(),
+    let clusters = match report.clusters.as_slice() {
+        [only] => only.cluster.clone(),
         several => format!("{} clusters", several.len()),
     };
-    let home = || home(report, &report.clusters);
-    let what = match (report.stage, report.action) {
-        (Stage::Failback, Action::Rotate) => format!("take back the new keys of {from} for {whose}"),
-        (Stage::Failback, _) => format!("bring the backups of {whose} back to {}", home()),
-        (Stage::Cleanup, _) => format!("write the storages of {whose} into the manifests and remove the overlay"),
-        (Stage::Protect, Action::Move) => format!("add storage {} for the backups of {whose}", report.target),
-        (Stage::Resume, action) if action != Action::Move => format!("turn point-in-time recovery of {whose} on again"),
-        (_, Action::Rotate) => format!("change the keys of {from} for {whose}"),
-        _ if report.target.is_empty() => format!("move the backups of {whose} from {from}"),
-        _ => format!("move the backups of {whose} from {from} to {}", report.target),
+    let action_text = match (report.stage, report.action) {
+        (Stage::Failback, Action::Rotate) => format!("take back the new keys of {from} for {clusters}"),
+        (Stage::Failback, _) => {
+            format!("bring the backups of {clusters} back to {}", original_storages(report, &report.clusters))
+        }
+        (Stage::Cleanup, _) => format!("write the storages of {clusters} into the manifests and remove the overlay"),
+        (Stage::Protect, Action::Move) => format!("add storage {} for the backups of {clusters}", report.target),
+        (Stage::Resume, action) if action != Action::Move => {
+            format!("turn point-in-time recovery of {clusters} on again")
+        }
+        (_, Action::Rotate) => format!("change the keys of {from} for {clusters}"),
+        _ if report.target.is_empty() => format!("move the backups of {clusters} from {from}"),
+        _ => format!("move the backups of {clusters} from {from} to {}", report.target),
     };
-    let (number, of) = report.clusters.iter().map(|cluster| cluster.stage_number).max().unwrap_or((1, 1));
-    let step = if of > 1 { format!(" (step {number} of {of})") } else { String::new() };
+    let (number, total) = report.clusters.iter().map(|cluster| cluster.stage_number).max().unwrap_or((1, 1));
+    let step = if total > 1 { format!(" (step {number} of {total})") } else { String::new() };
     if report.clusters.iter().any(|cluster| cluster.is_refused) {
-        return format!("Refused, nothing was changed: {what}{step}");
+        return format!("Refused, nothing was changed: {action_text}{step}");
     }
-    let (first, rest) = what.split_at(1);
+    let (first, rest) = action_text.split_at(1);
     format!("{}{rest}{step}", first.to_uppercase())
 }
 
-/// Returns what changes for a cluster: `daily, weekly → minio-b; no point-in-time recovery until step 2`.
-fn moved(report: &PlanReport, cluster: &ClusterReport) -> String {
+/// Returns, for example, `daily, weekly → minio-b; no point-in-time recovery until step 2`.
+fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     let mut schedules: Vec<&str> = Vec::new();
     let mut others: Vec<String> = Vec::new();
     for change in &cluster.changes {
@@ -153,26 +187,28 @@ fn moved(report: &PlanReport, cluster: &ClusterReport) -> String {
             Change::SetStorageField { .. } | Change::SetPitr { .. } | Change::AddStorage { .. } => {}
         }
     }
-    let to =
-        if report.stage == Stage::Failback { home(report, slice::from_ref(cluster)) } else { report.target.clone() };
+    let to = if report.stage == Stage::Failback {
+        original_storages(report, slice::from_ref(cluster))
+    } else {
+        report.target.clone()
+    };
     let schedules = (!schedules.is_empty()).then(|| format!("{} → {to}", schedules.join(", ")));
     schedules.into_iter().chain(others).collect::<Vec<_>>().join("; ")
 }
 
 /// Returns the storages that schedules return to.
-fn home(report: &PlanReport, clusters: &[ClusterReport]) -> String {
+fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String {
     let changes = clusters.iter().flat_map(|cluster| &cluster.changes);
-    let homes: BTreeSet<&str> = changes
+    let storages: BTreeSet<&str> = changes
         .filter_map(|change| match change {
             Change::MoveSchedule { now, .. } => Some(now.storage.as_str()),
             _ => None,
         })
         .collect();
-    if homes.is_empty() { report.storage.clone() } else { homes.into_iter().collect::<Vec<_>>().join(", ") }
+    if storages.is_empty() { report.storage.clone() } else { storages.into_iter().collect::<Vec<_>>().join(", ") }
 }
 
-/// Returns how far the result was checked.
-fn checked(report: &PlanReport) -> &'static str {
+fn describe_proof(report: &PlanReport) -> &'static str {
     match report.proof {
         Proof::NotTried => "Nothing was built.",
         Proof::Holds { .. } if report.files.is_empty() => "Git has all of this already.",
@@ -181,21 +217,20 @@ fn checked(report: &PlanReport) -> &'static str {
     }
 }
 
-/// Writes what became of a proposal.
-fn proposed(page: &mut Page, proposal: &ProposalLine) {
-    page.line(&format!("{} {} on {}", proposal.outcome, short(&proposal.commit), proposal.branch));
+fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
+    writer.line(&format!("{} {} on {}", proposal.outcome, short(&proposal.commit), proposal.branch));
     if let (Some(true), Some(remote)) = (proposal.pushed, &proposal.remote) {
-        page.line(&format!("pushed    {remote} {}", proposal.branch));
+        writer.line(&format!("pushed    {remote} {}", proposal.branch));
     }
     if let Some(pull) = &proposal.pull_request {
-        let word = match (pull.operation.as_str(), pull.state.as_str()) {
+        let outcome = match (pull.operation.as_str(), pull.state.as_str()) {
             ("created", _) => "opened",
             ("none", "open" | "draft") => "unchanged",
             ("none", state) => state,
             (operation, _) => operation,
         };
-        let at = pull.merged_as.as_deref().map(|commit| format!(" as {}", short(commit))).unwrap_or_default();
-        page.line(&format!("{word:<9} {}{at}", pull.url));
+        let merge_note = pull.merged_as.as_deref().map(|commit| format!(" as {}", short(commit))).unwrap_or_default();
+        writer.line(&format!("{outcome:<9} {}{merge_note}", pull.url));
     }
-    proposal.compare_url.iter().for_each(|url| page.line(&format!("compare   {url}")));
+    proposal.compare_url.iter().for_each(|url| writer.line(&format!("compare   {url}")));
 }

@@ -1,35 +1,47 @@
-//! One field that differs, in lines: a word for each side, or what differs as YAML.
+//! Formats the change of one field: on one line for scalars, or as a diff of the YAML.
 
 use serde_json::Value;
-use similar::TextDiff;
+use similar::{ChangeTag, TextDiff};
 
 use crate::preview::Change;
+use crate::report::Style;
 
-/// How many lines around a difference are shown.
-const CONTEXT: usize = 2;
+/// The number of unchanged lines around each hunk.
+const CONTEXT_LINES: usize = 2;
 
-/// Returns a change in lines; `note` is what has to be known of it.
-pub(super) fn lines(change: &Change, note: &str) -> Vec<String> {
-    let by = change.by.as_ref().map(|by| format!(" ({by})")).unwrap_or_default();
-    let before = yaml(change.before.as_ref());
-    let after = yaml(change.after.as_ref());
-    if [&before, &after].iter().all(|side| side.lines().count() == 1) {
-        return vec![format!("{}  {} → {}{by}{note}", change.path, before.trim_end(), after.trim_end())];
+/// Returns the lines of a change. The first one has the field's path and ends with `note`.
+pub(super) fn lines(change: &Change, note: &str) -> Vec<(Style, String)> {
+    let path = &change.path;
+    let manager = change.by.as_ref().map(|manager| format!(" ({manager})")).unwrap_or_default();
+    let before = change.before.as_ref().map(to_yaml);
+    let after = change.after.as_ref().map(to_yaml);
+
+    if before.iter().chain(&after).all(|yaml| yaml.lines().count() == 1) {
+        let before = before.as_deref().map_or("none", str::trim_end);
+        let after = after.as_deref().map_or("none", str::trim_end);
+        return vec![(Style::Plain, format!("{path}  {before} → {after}{manager}{note}"))];
     }
-    let side = |text: String, value: &Option<Value>| if value.is_some() { text } else { String::new() };
-    let before = side(before, &change.before);
-    let after = side(after, &change.after);
-    let diff = TextDiff::from_lines(&before, &after);
-    let mut lines = vec![format!("{}{by}{note}", change.path)];
-    for (number, group) in diff.grouped_ops(CONTEXT).iter().enumerate() {
-        lines.extend((number > 0).then(|| "    …".to_owned()));
-        let changes = group.iter().flat_map(|op| diff.iter_changes(op));
-        lines.extend(changes.map(|line| format!("  {} {}", line.tag(), line.value().trim_end())));
+
+    let diff = TextDiff::from_lines(before.as_deref().unwrap_or_default(), after.as_deref().unwrap_or_default());
+    let mut lines = vec![(Style::Plain, format!("{path}{manager}{note}"))];
+    for (index, hunk) in diff.grouped_ops(CONTEXT_LINES).iter().enumerate() {
+        if index > 0 {
+            lines.push((Style::Plain, "    …".to_owned()));
+        }
+
+        for line in hunk.iter().flat_map(|operation| diff.iter_changes(operation)) {
+            let style = match line.tag() {
+                ChangeTag::Insert => Style::Added,
+                ChangeTag::Delete => Style::Removed,
+                ChangeTag::Equal => Style::Plain,
+            };
+            lines.push((style, format!("  {} {}", line.tag(), line.value().trim_end())));
+        }
     }
+
     lines
 }
 
-/// Returns a value as YAML, `none` where there is none.
-fn yaml(value: Option<&Value>) -> String {
-    value.map_or_else(|| "none\n".to_owned(), |value| serde_yaml::to_string(value).expect("JSON is YAML"))
+fn to_yaml(value: &Value) -> String {
+    serde_yaml::to_string(value).expect("every JSON value is valid YAML")
 }

@@ -1,10 +1,11 @@
-//! What `leeward preview` says: the three differences of every object, for people, pull requests and programs.
-//! Comes after [`crate::preview`], whose types it wraps. Must never mix intended, drift and effective, and must never
-//! call what could not be read "no difference".
+//! The report of `leeward preview`.
+//!
+//! It keeps three diffs of each object apart: *intended* (the change in Git), *drift* (manual changes in the cluster) and
+//! *effective* (the change that the controller will make). An object that could not be read is reported as unknown.
 
 mod difference;
 #[cfg(test)]
-mod laws;
+mod properties;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -14,32 +15,29 @@ pub use summary::Summary;
 
 use serde::Serialize;
 
+use super::phrases::counted;
 use super::revision::BaseLine;
-use super::text::counted;
-use super::{Report, json, next_step};
+use super::{Report, StyledText, json, next_step};
 use crate::model::finding::Finding;
 use crate::preview::{Action, ObjectPreview, RootPreview};
 use crate::redact::{self, Redactor};
 use crate::suggestion::Hint;
 
-/// What `preview` says.
+/// The predicted effect of merging `head` into `base`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct PreviewReport {
-    /// Git before.
     pub base: BaseLine,
-    /// Git after.
     pub head: BaseLine,
     /// Where the live objects come from: `context prod-a (https://…)`, `files: live.yaml`.
     pub live: String,
     /// How many requests the API server answered; `None` if none was sent.
     pub requests: Option<usize>,
-    /// The builder.
+    /// The Kustomize implementation that built both revisions.
     pub builder: String,
-    /// The roots that change.
+    /// The deployed folders that change.
     pub roots: Vec<RootPreview>,
-    /// What the whole run found.
+    /// The findings that do not belong to one root.
     pub findings: Vec<Finding>,
-    /// What to type next.
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
     /// Whether a root that changes could not be built, and so is not among the roots.
@@ -47,12 +45,9 @@ pub struct PreviewReport {
     pub is_partial: bool,
 }
 
-/// The preview with its summary, as programs read it.
 #[derive(Serialize)]
-struct Body<'a> {
-    /// Counts and what follows from them.
+struct ReportWithSummary<'a> {
     summary: Summary,
-    /// The rest.
     #[serde(flatten)]
     report: &'a PreviewReport,
 }
@@ -69,24 +64,23 @@ impl Report for PreviewReport {
         self.summary().headline()
     }
 
-    fn text(&self, with_details: bool) -> String {
-        redact::text(&text::preview(self, with_details))
+    fn styled_text(&self, with_details: bool) -> StyledText {
+        text::preview(self, with_details).redacted(redact::text)
     }
 
-    /// Has the hidden marks of comments, since pipelines post it as one.
-    fn markdown(&self, room: usize) -> String {
-        self.comments("preview", room).join("\n")
+    /// Includes the comment markers, because pipelines post this output as a comment.
+    fn markdown(&self, max_bytes: usize) -> String {
+        self.comments("preview", max_bytes).join("\n")
     }
 
     fn json(&self) -> String {
-        let body = Body { summary: self.summary(), report: self };
-        let body = serde_json::to_value(body).expect("the report has text keys alone");
+        let body = ReportWithSummary { summary: self.summary(), report: self };
+        let body = serde_json::to_value(body).expect("the report has only string keys");
         json::answer(Self::KIND, &Redactor::default().value(&body))
     }
 }
 
 impl PreviewReport {
-    /// Returns the counts over all objects and what follows from them for the exit code.
     pub fn summary(&self) -> Summary {
         let mut summary = Summary::of(&self.roots);
         summary.differs |= summary::has_warning(&self.findings);
@@ -110,6 +104,7 @@ fn is_quiet_root(root: &RootPreview) -> bool {
 }
 
 /// Returns the objects with something to report, the urgent ones first.
+// RENAME: notable_objects
 fn loud(root: &RootPreview) -> Vec<&ObjectPreview> {
     let mut objects: Vec<_> = root.objects.iter().filter(|object| !is_quiet(object)).collect();
     objects.sort_by_key(|object| {

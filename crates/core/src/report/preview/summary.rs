@@ -1,5 +1,4 @@
-//! The counts of a preview, the exit code that follows, and the answer in a phrase.
-//! Must never count an unknown object as unchanged.
+//! The object counts of a preview, and the headline and exit code that follow from them.
 
 use serde::Serialize;
 
@@ -7,10 +6,11 @@ use super::PreviewReport;
 use crate::model::finding::{Finding, Level};
 use crate::model::live::Reason;
 use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview, RootPreview};
-use crate::report::text::counted;
+use crate::report::phrases::counted;
 
-/// How many objects change, and whether the approver has to look.
+/// The number of objects for each outcome of a merge.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+// RENAME: PreviewSummary
 pub struct Summary {
     /// Objects that are created.
     pub create: usize,
@@ -20,7 +20,7 @@ pub struct Summary {
     pub delete: usize,
     /// Objects that do not change.
     pub unchanged: usize,
-    /// Objects of which it is not known.
+    /// Objects whose outcome is unknown.
     pub cannot_tell: usize,
     /// Whether merging changes the cluster, or may change an object that could not be read.
     pub differs: bool,
@@ -29,7 +29,7 @@ pub struct Summary {
 }
 
 impl Summary {
-    /// Returns the summary of roots.
+    // RENAME: from_roots
     pub fn of(roots: &[RootPreview]) -> Self {
         let mut summary = Self::default();
         for object in roots.iter().flat_map(|root| &root.objects) {
@@ -44,8 +44,8 @@ impl Summary {
             summary.differs |= has_warning(&object.findings);
             summary.differs |= match object.action {
                 Action::Unchanged => !object.effective.is_empty(),
-                // An unread Secret does not count if the change does not touch it and nobody asked to read it.
-                Action::CannotTell => !(is_unasked_secret(object) && object.intended.is_empty()),
+                // Secrets are read only on request. One that Git does not change is not a difference.
+                Action::CannotTell => !(is_skipped_secret(object) && object.intended.is_empty()),
                 _ => true,
             };
         }
@@ -63,7 +63,7 @@ impl Summary {
         }
     }
 
-    /// Returns the answer in one phrase.
+    /// Returns, for example, `Merging changes 1 object, 2 unchanged`.
     pub(super) fn headline(&self) -> String {
         let Self { create, change, delete, unchanged, cannot_tell, .. } = *self;
         if create + change + delete + unchanged + cannot_tell == 0 {
@@ -77,31 +77,36 @@ impl Summary {
         if !self.differs && !self.failed {
             return format!("Merging changes nothing{others}");
         }
-        let done = [(change, "changes"), (create, "creates"), (delete, "deletes")].into_iter().filter(|(n, _)| *n > 0);
-        let done: Vec<String> = done.map(|(n, verb)| format!("{verb} {}", counted(n, "object", "objects"))).collect();
-        // Something differs or was not read: that is never "nothing".
-        let done =
-            if done.is_empty() { "No change is known".to_owned() } else { format!("Merging {}", done.join(", ")) };
-        format!("{done}{others}")
+        let effects =
+            [(change, "changes"), (create, "creates"), (delete, "deletes")].into_iter().filter(|(count, _)| *count > 0);
+        let effects: Vec<String> =
+            effects.map(|(count, verb)| format!("{verb} {}", counted(count, "object", "objects"))).collect();
+        // With a warning or a failed read, the headline must not claim that nothing changes.
+        let effects = if effects.is_empty() {
+            "No change is known".to_owned()
+        } else {
+            format!("Merging {}", effects.join(", "))
+        };
+        format!("{effects}{others}")
     }
 }
 
-/// Returns whether the approver has to look, whatever changes.
 pub(super) fn has_warning(findings: &[Finding]) -> bool {
     findings.iter().any(|finding| finding.level == Level::Warn)
 }
 
-/// Returns whether an object is a Secret that was not asked for.
-fn is_unasked_secret(object: &ObjectPreview) -> bool {
-    let is_unasked = object.trouble.as_ref().is_some_and(|trouble| trouble.reason == Reason::NotAsked);
-    object.id.is_secret() && is_unasked
+/// Returns whether the object is a Secret that leeward was not asked to read.
+fn is_skipped_secret(object: &ObjectPreview) -> bool {
+    let is_skipped = object.trouble.as_ref().is_some_and(|error| error.reason == Reason::NotAsked);
+    object.id.is_secret() && is_skipped
 }
 
-/// Returns who applies and what the answer rests on: `controller flux (…), predicted read-only`.
+/// Describes the controllers and the basis of the prediction: `controller flux (…), predicted without a dry run`.
+// RENAME: describe_controllers
 pub(super) fn controllers(report: &PreviewReport) -> String {
     let count =
         |basis| report.roots.iter().flat_map(|root| &root.objects).filter(|object| object.basis == basis).count();
-    let rests = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
+    let basis_note = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
         (0, 0) => "",
         (_, 0) => ", predicted without a dry run",
         (0, _) => ", checked by a dry run on the server",
@@ -109,17 +114,17 @@ pub(super) fn controllers(report: &PreviewReport) -> String {
     };
     match report.roots.as_slice() {
         [] => "no deployed folder changes".to_owned(),
-        [root] => format!("controller {} ({}){rests}", method(root.method), root.why),
+        [root] => format!("controller {} ({}){basis_note}", method(root.method), root.why),
         roots => {
             let mut methods: Vec<&str> = roots.iter().map(|root| method(root.method)).collect();
             methods.sort_unstable();
             methods.dedup();
-            format!("{} roots, applied by {}{rests}", roots.len(), methods.join(", "))
+            format!("{} roots, applied by {}{basis_note}", roots.len(), methods.join(", "))
         }
     }
 }
 
-/// Returns the word of a controller.
+// RENAME: method_name
 pub(super) fn method(method: ApplyMethod) -> &'static str {
     match method {
         ApplyMethod::ArgoCd => "argocd",

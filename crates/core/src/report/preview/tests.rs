@@ -1,4 +1,4 @@
-//! Whole reports of made-up previews, as a person, a pull request and a program read them.
+//! Snapshots and tests of the text, Markdown and JSON forms of a preview.
 
 use serde_json::{Value, json};
 
@@ -7,15 +7,16 @@ use crate::model::live::{Reason, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::{ApplyMethod, Basis, Change, Unsure};
+use crate::report::Style;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// Returns an identity.
 fn id(api: &str, kind: &str, name: &str) -> ObjectId {
     let (group, version) = api.split_once('/').unwrap_or(("", api));
     let [group, version, kind, name] = [group, version, kind, name].map(str::to_owned);
     ObjectId { group, version, kind, namespace: Some("pxc".to_owned()), name }
 }
 
-/// Returns an object that something happens to, without differences.
+/// Returns an object preview without diffs.
 fn object(id: ObjectId, action: Action) -> ObjectPreview {
     ObjectPreview {
         id,
@@ -30,7 +31,7 @@ fn object(id: ObjectId, action: Action) -> ObjectPreview {
     }
 }
 
-/// Returns a change; null is "not there".
+/// Returns a change, in which null stands for an absent field.
 fn change(path: &str, before: Value, after: Value) -> Change {
     let pointer = if path.is_empty() { String::new() } else { format!("/{}", path.replace('.', "/")) };
     let side = |value: Value| Some(value).filter(|value| !value.is_null());
@@ -60,7 +61,13 @@ fn report(roots: Vec<RootPreview>) -> PreviewReport {
         builder: "leeward".to_owned(),
         roots,
         findings: Vec::new(),
-        next: Some("leeward verify --incident minio-a-1122 --context prod-a --test-backup".into()),
+        next: Some(
+            SuggestedCommand::leeward(Subcommand::Verify)
+                .flag("--incident", "minio-a-1122")
+                .flag("--context", "prod-a")
+                .switch("--test-backup")
+                .into(),
+        ),
         is_partial: false,
     }
 }
@@ -70,8 +77,8 @@ fn storage(bucket: &str) -> Value {
         "credentialsSecret": "minio-b-credentials"}})
 }
 
-/// Returns the preview of the story: a failover of a cluster that somebody scaled by hand.
-fn story() -> PreviewReport {
+/// Returns the preview of a failover of a cluster that was scaled by hand.
+fn failover() -> PreviewReport {
     let mut cluster = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster1"), Action::Change);
     let schedule =
         |name: &str, storage: &str, cron: &str| json!({"name": name, "schedule": cron, "storageName": storage});
@@ -104,30 +111,30 @@ fn story() -> PreviewReport {
     let mut secret = object(id("v1", "Secret", "minio-b-credentials"), Action::CannotTell);
     secret.trouble =
         Some(Trouble::new(Reason::NotAsked, "Secrets are read only where asked for").hint("--secrets metadata"));
-    let still = |kind: &str, name: &str| object(id("v1", kind, name), Action::Unchanged);
+    let unchanged = |kind: &str, name: &str| object(id("v1", kind, name), Action::Unchanged);
     report(vec![root(
         "clusters/prod-a/pxc",
-        vec![still("ConfigMap", "haproxy"), cluster, still("Namespace", "pxc"), secret],
+        vec![unchanged("ConfigMap", "haproxy"), cluster, unchanged("Namespace", "pxc"), secret],
     )])
 }
 
-/// Returns a preview in which every action and trouble occurs, with texts that would like to act.
+/// Returns a preview with every action, a failed read, and Markdown and terminal escapes in its values.
 fn mixed() -> PreviewReport {
-    let mut made = object(id("v1", "ConfigMap", "tuning"), Action::Create);
-    made.intended = vec![change(
+    let mut created = object(id("v1", "ConfigMap", "tuning"), Action::Create);
+    created.intended = vec![change(
         "",
         Value::Null,
         json!({"apiVersion": "v1", "data": {"my.cnf": "[mysqld]\nmax_connections=250\n", "on": "true"}}),
     )];
-    made.effective = made.intended.clone();
-    let mut gone = object(id("v1", "Secret", "minio-a-credentials"), Action::Delete);
-    gone.intended = vec![change("", json!({"data": {"AWS_SECRET_ACCESS_KEY": "***"}}), Value::Null)];
-    gone.effective = gone.intended.clone();
-    gone.findings =
+    created.effective = created.intended.clone();
+    let mut deleted = object(id("v1", "Secret", "minio-a-credentials"), Action::Delete);
+    deleted.intended = vec![change("", json!({"data": {"AWS_SECRET_ACCESS_KEY": "***"}}), Value::Null)];
+    deleted.effective = deleted.intended.clone();
+    deleted.findings =
         vec![Finding::warn("prunes-secret", "3 backups name Secret `minio-a-credentials`, which is pruned")];
-    let mut hidden = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"), Action::CannotTell);
-    hidden.intended = vec![change("spec.pause", Value::Null, json!(true))];
-    hidden.trouble = Some(
+    let mut forbidden = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"), Action::CannotTell);
+    forbidden.intended = vec![change("spec.pause", Value::Null, json!(true))];
+    forbidden.trouble = Some(
         Trouble::new(Reason::Forbidden, "role of `ci` may not `get` `perconaxtradbclusters` in namespace `pxc`")
             .hint("kubectl apply -f overlays/rbac/preview.yaml"),
     );
@@ -150,37 +157,37 @@ fn mixed() -> PreviewReport {
         path: "spec.x".to_owned(),
         why: "the kind has no schema, so a default cannot be told <script> from drift".to_owned(),
     }];
-    let mut whole = report(vec![root("apps", vec![hidden, made, hostile, gone])]);
-    whole.roots[0].findings = vec![
+    let mut preview = report(vec![root("apps", vec![forbidden, created, hostile, deleted])]);
+    preview.roots[0].findings = vec![
         Finding::note("suspended", "Kustomization `flux-system/pxc` is suspended")
             .hint("flux resume kustomization pxc"),
     ];
-    whole.findings = vec![Finding::note("base-guessed", "the base is the merge base of `main` and the head")];
-    whole
+    preview.findings = vec![Finding::note("base-guessed", "the base is the merge base of `main` and the head")];
+    preview
 }
 
 #[test]
-fn tells_the_story_at_a_terminal() {
-    insta::assert_snapshot!("story_short", story().text(false));
-    insta::assert_snapshot!("story_text", story().text(true));
+fn failover_as_text() {
+    insta::assert_snapshot!("story_short", failover().text(false));
+    insta::assert_snapshot!("story_text", failover().text(true));
 }
 
 #[test]
-fn tells_the_story_in_a_pull_request() {
-    let parts = story().comments("preview", usize::MAX);
+fn failover_as_a_comment() {
+    let parts = failover().comments("preview", usize::MAX);
     assert_eq!(parts.len(), 1);
     insta::assert_snapshot!("story_markdown", parts[0]);
 }
 
 #[test]
-fn tells_the_story_to_programs() {
-    let story = story();
-    assert_eq!((story.summary().exit_code(), story.summary().change, story.summary().unchanged), (1, 1, 2));
-    insta::assert_snapshot!("story_json", story.json());
+fn failover_as_json() {
+    let failover = failover();
+    assert_eq!((failover.summary().exit_code(), failover.summary().change, failover.summary().unchanged), (1, 1, 2));
+    insta::assert_snapshot!("story_json", failover.json());
 }
 
 #[test]
-fn shows_every_action_and_lets_no_text_act() {
+fn shows_every_action_and_escapes_values() {
     let mixed = mixed();
     assert_eq!(mixed.summary().exit_code(), 4);
     insta::assert_snapshot!("mixed_short", mixed.text(false));
@@ -189,22 +196,39 @@ fn shows_every_action_and_lets_no_text_act() {
 }
 
 #[test]
-fn the_user_of_a_url_is_shown_in_no_trouble() {
-    let said = || {
+fn styles_mark_diff_lines_and_labels_but_not_similar_values() {
+    let mut report = failover();
+    report.live = "warning".to_owned();
+
+    let text = report.styled_text(true);
+    let styled_as = |wanted| -> Vec<&str> {
+        text.spans().filter(|(style, _)| *style == wanted).map(|(_, span)| span.trim()).collect()
+    };
+
+    assert_eq!(styled_as(Style::Warning), ["warning"]);
+    assert_eq!(styled_as(Style::Hint), ["hint", "hint", "Next"]);
+    assert!(styled_as(Style::Removed).contains(&"- - name: daily"));
+    assert!(styled_as(Style::Added).contains(&"+ type: s3"));
+}
+
+#[test]
+fn redacts_url_credentials_in_errors() {
+    let error = || {
         Trouble::new(Reason::CannotTell, "Post \"https://bob:hunter2@hook.example\": refused")
             .hint("curl https://bob:hunter2@hook.example")
     };
     let mut object = object(id("v1", "ConfigMap", "haproxy"), Action::CannotTell);
-    object.trouble = Some(said());
-    let mut report = report(vec![RootPreview { trouble: Some(said()), ..root("pxc", vec![object]) }]);
-    report.findings = vec![Finding::warn("unread", said().fact)];
-    let whole = [report.json(), report.text(false), report.text(true), report.comments("preview", usize::MAX).concat()]
-        .concat();
-    assert!(whole.contains("hook.example") && !whole.contains("bob") && !whole.contains("hunter2"), "{whole}");
+    object.trouble = Some(error());
+    let mut report = report(vec![RootPreview { trouble: Some(error()), ..root("pxc", vec![object]) }]);
+    report.findings = vec![Finding::warn("unread", error().fact)];
+    let output =
+        [report.json(), report.text(false), report.text(true), report.comments("preview", usize::MAX).concat()]
+            .concat();
+    assert!(output.contains("hook.example") && !output.contains("bob") && !output.contains("hunter2"), "{output}");
 }
 
 #[test]
-fn nobody_is_said_to_have_built_where_no_root_was_built() {
+fn omits_the_builder_if_nothing_was_built() {
     let report = PreviewReport { builder: String::new(), is_partial: true, ..report(Vec::new()) };
     let text = report.text(true);
     assert!(
@@ -215,10 +239,10 @@ fn nobody_is_said_to_have_built_where_no_root_was_built() {
 
 #[test]
 fn a_long_preview_takes_several_comments_and_a_long_line_is_cut() {
-    let mut whole = mixed();
+    let mut preview = mixed();
     let long = json!("x".repeat(5_000));
-    whole.roots[0].objects[1].intended.push(change("data.long", Value::Null, long));
-    let parts = whole.comments("preview", 2_000);
+    preview.roots[0].objects[1].intended.push(change("data.long", Value::Null, long));
+    let parts = preview.comments("preview", 2_000);
     assert!(parts.len() > 1 && parts.iter().all(|part| part.len() <= 2_000 && part.ends_with("```\n\n</details>\n")));
     assert!(parts[1].starts_with("<!-- leeward:preview part=2 of="), "{}", parts[1]);
     assert!(parts.concat().contains("xxx…\n"));
@@ -226,18 +250,18 @@ fn a_long_preview_takes_several_comments_and_a_long_line_is_cut() {
 
 #[test]
 fn says_no_difference_only_where_everything_was_read() {
-    let still = |action| report(vec![root("apps", vec![object(id("v1", "ConfigMap", "a"), action)])]);
-    let same = still(Action::Unchanged);
+    let preview_with = |action| report(vec![root("apps", vec![object(id("v1", "ConfigMap", "a"), action)])]);
+    let same = preview_with(Action::Unchanged);
     assert_eq!(same.summary().exit_code(), 0);
     assert!(same.text(true).starts_with("Merging changes nothing, 1 unchanged; controller flux ("));
-    let mut unread = still(Action::CannotTell);
+    let mut unread = preview_with(Action::CannotTell);
     unread.roots[0].objects[0].trouble = Some(Trouble::new(Reason::TimedOut, "no answer in 10 s"));
     assert_eq!(unread.summary().exit_code(), 4);
     for text in [unread.text(true), unread.comments("preview", usize::MAX).join("")] {
         assert!(!text.contains("changes nothing") && text.contains("1 not known"), "{text}");
     }
-    // What was predicted and not verified, though it was asked for.
-    let mut unverified = still(Action::Unchanged);
+    // The prediction succeeded, but the requested dry run failed.
+    let mut unverified = preview_with(Action::Unchanged);
     unverified.roots[0].objects[0].trouble = Some(Trouble::new(Reason::Unreachable, "the connection broke"));
     assert_eq!(unverified.summary().exit_code(), 4);
     for text in [unverified.text(true), unverified.comments("preview", usize::MAX).join("")] {
@@ -247,13 +271,14 @@ fn says_no_difference_only_where_everything_was_read() {
 }
 
 #[test]
-fn folds_two_hundred_roots_that_stay() {
-    let still = || object(id("v1", "ConfigMap", "a"), Action::Unchanged);
-    let mut roots: Vec<_> = (0..199).map(|n| root(&format!("clusters/c{n:03}/pxc"), vec![still(), still()])).collect();
+fn summarizes_unchanged_roots() {
+    let unchanged = || object(id("v1", "ConfigMap", "a"), Action::Unchanged);
+    let mut roots: Vec<_> =
+        (0..199).map(|n| root(&format!("clusters/c{n:03}/pxc"), vec![unchanged(), unchanged()])).collect();
     let mut changed = object(id("v1", "ConfigMap", "b"), Action::Change);
     changed.intended = vec![change("data.a", json!("1"), json!("2"))];
     changed.effective = changed.intended.clone();
-    roots.insert(7, root("clusters/other/pxc", vec![still(), changed]));
+    roots.insert(7, root("clusters/other/pxc", vec![unchanged(), changed]));
     roots[0].method = ApplyMethod::ArgoCdSsa;
     let fleet = report(roots);
     insta::assert_snapshot!("fleet_short", fleet.text(false));
@@ -261,8 +286,11 @@ fn folds_two_hundred_roots_that_stay() {
 }
 
 #[test]
-fn a_field_is_a_pair_of_words_or_a_difference_by_lines() {
-    let lines = |before: Value, after: Value| difference::lines(&change("l", before, after), " (x)").join("\n");
+fn formats_scalars_on_one_line_and_collections_as_a_diff() {
+    let lines = |before: Value, after: Value| {
+        let styled = difference::lines(&change("l", before, after), " (x)");
+        styled.into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n")
+    };
     assert_eq!(lines(json!(3), json!("5")), "l  3 → '5' (x)");
     assert_eq!(lines(Value::Null, json!(true)), "l  none → true (x)");
     assert_eq!(

@@ -1,4 +1,6 @@
-//! What `leeward status` says: every open incident, its state, the time left, what to type next.
+//! The report of `leeward status`. The field names are part of the JSON output.
+//!
+//! "The base" is the branch that the GitOps controller applies.
 
 mod text;
 
@@ -8,22 +10,22 @@ use serde::{Deserialize, Serialize};
 
 use super::clock::ClockReport;
 use super::finding::FindingLine;
-use super::{Report, next_step};
+use super::{Report, StyledText, next_step};
 use crate::model::incident::{Action, Stage};
 use crate::suggestion::Hint;
 
-/// What `status` says.
+/// The open incidents of a repository.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusReport {
-    /// The base: its name.
+    /// The name of the base.
     pub base: String,
     /// The commit of the base.
     pub commit: String,
-    /// What was asked beside Git: the context and the server.
+    /// The context and the API server that were read, if any.
     pub live: Option<String>,
     /// When this was read, RFC 3339, UTC.
     pub at: String,
-    /// The incidents, one entry for each cluster of each, the oldest first.
+    /// One entry for each incident and cluster, the oldest first.
     pub incidents: Vec<IncidentLine>,
     /// How many more incidents the flags left out.
     pub left_out: usize,
@@ -31,9 +33,11 @@ pub struct StatusReport {
     pub findings: Vec<FindingLine>,
 }
 
-/// Where an incident stands.
+/// The state of an incident in Git.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(rename = "Standing")]
+// RENAME: GitState
 pub enum Standing {
     /// On a branch of leeward, not in the base.
     Proposed,
@@ -41,7 +45,7 @@ pub enum Standing {
     Abandoned,
     /// In the base, as leeward wrote it, and in effect.
     InBase,
-    /// In the base, with files that somebody changed by hand.
+    /// In the base, with files that were edited by hand.
     Edited,
     /// In the base, and something else in the base overrides it.
     WithoutEffect,
@@ -60,21 +64,23 @@ pub enum Standing {
 /// An incident of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct IncidentLine {
-    /// The incident.
+    /// The id of the incident.
     pub incident: String,
     /// The cluster: `namespace/name`, with its root in front if that is not unique; null if its file cannot be read.
     pub cluster: Option<String>,
-    /// What it does.
+    /// The kind of recovery.
     pub action: Option<Action>,
-    /// Where it stands.
+    /// Its state in Git.
+    #[serde(rename = "standing")]
+    // RENAME: git_state
     pub standing: Standing,
-    /// The same in a sentence.
+    /// That state in a sentence.
     pub fact: String,
     /// The stage in the base, else the proposed one.
     pub stage: Option<Stage>,
-    /// How many stages it has.
+    /// 2 if the incident has a resume stage, otherwise 1.
     pub stages: u8,
-    /// Why, as diagnosed or given.
+    /// The diagnosed cause, or the reason that the user gave.
     pub cause: String,
     /// When it was opened, RFC 3339, UTC.
     pub opened_at: Option<String>,
@@ -84,7 +90,7 @@ pub struct IncidentLine {
     pub from: Vec<String>,
     /// Their endpoint.
     pub endpoint: String,
-    /// Where backups go.
+    /// The target that backups move to.
     pub to: String,
     /// The newer proposal, if there is one.
     pub proposed: Option<ProposedLine>,
@@ -92,11 +98,11 @@ pub struct IncidentLine {
     pub pull_request: Option<PullRequestLine>,
     /// The later incident that moved the backups on.
     pub superseded_by: Option<String>,
-    /// What the cluster shows, if it was read.
+    /// The live state of the cluster, if it was read.
     pub live: Option<LiveLine>,
-    /// How much time there is.
+    /// The data at risk and the time that is left.
     pub clock: Option<ClockReport>,
-    /// What to type next.
+    /// The next command.
     #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
@@ -109,15 +115,15 @@ pub struct ProposedLine {
     pub stage: Stage,
     /// The branch.
     pub branch: String,
-    /// Whether nobody works on it: it is a week old, or its pull request was closed.
+    /// Whether the branch is at least a week old, or its pull request was closed.
     pub is_abandoned: bool,
     /// Its newest commit.
     pub commit: String,
-    /// When that was made, RFC 3339, UTC.
+    /// The time of that commit, RFC 3339, UTC.
     pub at: String,
     /// Its pull request, if the forge was asked and has one.
     pub pull_request: Option<PullRequestLine>,
-    /// The page on which a person opens one.
+    /// The URL for opening a pull request.
     pub compare_url: Option<String>,
 }
 
@@ -126,18 +132,18 @@ pub struct ProposedLine {
 pub struct PullRequestLine {
     /// Its number.
     pub number: u64,
-    /// Its page.
+    /// Its URL.
     pub url: String,
     /// `open`, `draft`, `closed`, `merged`.
     pub state: String,
 }
 
-/// What a cluster shows.
+/// The live state of a cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LiveLine {
     /// `status.state`; null if the cluster does not exist or could not be read.
     pub state: Option<String>,
-    /// Whether the operator reconciled the object as it is.
+    /// Whether the operator has reconciled the current generation.
     pub is_observed: bool,
     /// Its newest Backups, the newest first.
     pub backups: Vec<LiveBackup>,
@@ -149,10 +155,10 @@ pub struct LiveLine {
     /// The Backups on storages that the incident left and that nothing writes to any more.
     #[serde(default)]
     pub old_backups: Vec<String>,
-    /// The command that says until when each of them stays; null if there are none.
+    /// The command that shows how long they are kept; null if there are none.
     #[serde(default)]
     pub old_backups_shown_by: Option<String>,
-    /// What could not be read, and why.
+    /// The errors of reads that failed.
     pub trouble: Vec<String>,
 }
 
@@ -165,11 +171,11 @@ pub struct LiveBackup {
     pub storage: String,
     /// `status.state`.
     pub state: String,
-    /// When it was made.
+    /// Its creation time.
     pub created: Option<Timestamp>,
 }
 
-// What reports add to a stage.
+// The text after the stage in the column `STAGE`.
 words! { Standing:
     Proposed "proposed", Abandoned "abandoned", InBase "", Edited "edited by hand", WithoutEffect "without effect",
     EffectUnknown "effect unknown", Superseded "superseded", TakenOut "taken out", ClusterGone "cluster gone",
@@ -178,17 +184,18 @@ words! { Standing:
 
 impl IncidentLine {
     /// Returns the stage and its state: `protect, edited by hand`.
-    fn stage_words(&self) -> String {
+    fn describe_stage(&self) -> String {
         let is_only_proposed = matches!(self.standing, Standing::Proposed | Standing::Abandoned);
-        let beyond = self.proposed.as_ref().filter(|_| !is_only_proposed).map(|proposed| {
+        let next_proposal = self.proposed.as_ref().filter(|_| !is_only_proposed).map(|proposed| {
             format!("{} {}", proposed.stage.word(), if proposed.is_abandoned { "abandoned" } else { "proposed" })
         });
-        let words = [self.stage.map_or("", Stage::word), self.standing.word(), beyond.as_deref().unwrap_or_default()];
-        words.into_iter().filter(|word| !word.is_empty()).collect::<Vec<_>>().join(", ")
+        let parts =
+            [self.stage.map_or("", Stage::word), self.standing.word(), next_proposal.as_deref().unwrap_or_default()];
+        parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns the way of the backups: `minio-a → minio-b`, with the number of other storages on the same endpoint.
-    fn way(&self) -> String {
+    /// Returns, for example, `minio-a +1 → minio-b`, where `+1` counts the other storages on the same endpoint.
+    fn describe_route(&self) -> String {
         let more = self.from.len().saturating_sub(1);
         let more = if more == 0 { String::new() } else { format!(" +{more}") };
         let from = format!("{}{more}", self.from.first().map_or("-", String::as_str));
@@ -200,8 +207,8 @@ impl IncidentLine {
         }
     }
 
-    /// Returns the pull request that counts: the open one, else that of what stands.
-    fn pull(&self) -> Option<&PullRequestLine> {
+    /// Returns the pull request of the proposed stage, or else that of the merged one.
+    fn latest_pull_request(&self) -> Option<&PullRequestLine> {
         let proposed = self.proposed.as_ref().and_then(|proposed| proposed.pull_request.as_ref());
         proposed.or(self.pull_request.as_ref())
     }
@@ -214,7 +221,7 @@ impl Report for StatusReport {
         "Backup incidents".to_owned()
     }
 
-    fn text(&self, with_details: bool) -> String {
+    fn styled_text(&self, with_details: bool) -> StyledText {
         text::status(self, with_details)
     }
 }

@@ -1,4 +1,4 @@
-//! The status as people read it.
+//! Tests of the text output of `leeward status`.
 
 use serde_json::json;
 
@@ -29,13 +29,13 @@ fn report() -> StatusReport {
 }
 
 #[test]
-fn a_table_of_all_comes_first_and_each_says_what_to_type_next() {
-    insta::assert_snapshot!(report().text(true));
+fn prints_a_table_and_the_next_commands() {
+    insta::assert_snapshot!("details", report().text(true));
     insta::assert_snapshot!("short", report().text(false));
 }
 
 #[test]
-fn no_incident_is_an_answer_too() {
+fn says_when_no_incident_is_open() {
     let none = StatusReport { incidents: Vec::new(), findings: Vec::new(), ..report() };
     assert_eq!(none.text(true), "No open incident in origin/main 0123456 or on a branch of leeward.\n");
     let page = format!("## Backup incidents\n\n```text\n{}```\n", none.text(true));
@@ -43,18 +43,18 @@ fn no_incident_is_an_answer_too() {
 }
 
 #[test]
-fn every_standing_has_words_and_rotations_have_no_new_place() {
+fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
     let mut line = report().incidents.remove(0);
-    let words = |line: &IncidentLine| (line.stage_words(), line.way());
-    assert_eq!(words(&line), ("protect, resume proposed".to_owned(), "minio-a → minio-b".to_owned()));
+    let cells = |line: &IncidentLine| (line.describe_stage(), line.describe_route());
+    assert_eq!(cells(&line), ("protect, resume proposed".to_owned(), "minio-a → minio-b".to_owned()));
     line.standing = Standing::Proposed;
     line.action = Some(Action::Rotate);
     line.to = String::new();
-    assert_eq!(words(&line), ("protect, proposed".to_owned(), "minio-a: new keys".to_owned()));
+    assert_eq!(cells(&line), ("protect, proposed".to_owned(), "minio-a: new keys".to_owned()));
     line.to = "keys-2".to_owned();
     line.standing = Standing::WithoutEffect;
     assert_eq!(
-        words(&line),
+        cells(&line),
         ("protect, without effect, resume proposed".to_owned(), "minio-a: keys of keys-2".to_owned())
     );
 }

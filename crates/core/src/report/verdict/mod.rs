@@ -1,5 +1,4 @@
-//! What `leeward verify` says, for people, pull requests and programs. Comes after [`crate::verify`], whose words it writes
-//! out; the JSON has types of its own here, which the next stage and `status` read again (`--verdict FILE`).
+//! The report of `leeward verify`. `propose --verdict FILE` reads its JSON form as the proof for the next stage.
 
 mod text;
 
@@ -7,36 +6,36 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Report, json, next_step};
+use super::{Report, StyledText, json, next_step};
 use crate::failure::{Failure, refused};
 use crate::model::incident::{Action, Stage};
 use crate::model::name::object_name;
 use crate::redact::{self, masked_lines};
-use crate::suggestion::Hint;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::{Check, Outcome, Verdict};
 
-/// What `verify` says.
+/// The result of `leeward verify` for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VerdictReport {
-    /// The incident.
+    /// The id of the incident.
     pub incident: String,
-    /// What it does.
+    /// The kind of recovery.
     pub action: Action,
     /// The stage that was verified.
     pub stage: Stage,
     /// The cluster.
     pub cluster: ClusterLine,
-    /// What the checks come to: the worst of them.
+    /// The worst outcome among the checks.
     pub verdict: Outcome,
     /// The checks in their order; those that depend on a failed or waiting one are left out.
     pub checks: Vec<Check>,
-    /// The backup that was followed, if there was one.
+    /// The backup that was checked, if there was one.
     pub backup: Option<BackupLine>,
-    /// The base: its name.
+    /// The name of the base branch.
     pub base: String,
     /// The commit of the base.
     pub commit: String,
-    /// What was asked: the context and the server.
+    /// The context and the API server.
     pub live: String,
     /// The digest of the backup locations in that base; null from an older leeward.
     #[serde(default)]
@@ -45,7 +44,7 @@ pub struct VerdictReport {
     pub at: String,
     /// When the incident was opened, RFC 3339, UTC.
     pub opened_at: String,
-    /// What to type next, if anything has to be done.
+    /// The next command, if anything has to be done.
     #[serde(flatten, serialize_with = "next_step::serialize", deserialize_with = "next_step::deserialize")]
     #[schemars(with = "next_step::Next")]
     pub next: Option<Hint>,
@@ -62,7 +61,7 @@ pub struct ClusterLine {
     pub name: String,
 }
 
-/// A backup that was followed.
+/// The backup that was checked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BackupLine {
     /// The Backup object.
@@ -71,15 +70,16 @@ pub struct BackupLine {
     pub storage: String,
     /// `status.state`: `Succeeded`, `Failed`, `Running`, `Starting`, `Suspended`, `new`.
     pub state: String,
-    /// Where it lies: `s3://bucket/prefix/name`; empty until it is known.
+    /// Its location, such as `s3://bucket/prefix/name`; empty until it is known.
     pub destination: String,
     /// When it ended, RFC 3339; null until then.
     pub completed: Option<String>,
 }
 
 impl VerdictReport {
-    /// Returns the report with what the checks say, without secrets: facts repeat what controllers, the operator and forges say.
+    /// Adds the checks and redacts them, because their messages quote controllers, the operator and forges.
     #[must_use]
+    // RENAME: with_checks
     pub fn with(mut self, verdict: &Verdict) -> Self {
         self.verdict = verdict.outcome();
         self.checks.clone_from(&verdict.checks);
@@ -98,30 +98,28 @@ impl Report for VerdictReport {
         format!("{}: incident {}, stage {}", self.verdict.word(), self.incident, self.stage.word())
     }
 
-    fn text(&self, with_details: bool) -> String {
+    fn styled_text(&self, with_details: bool) -> StyledText {
         text::verdict(self, with_details)
     }
 }
 
 /// A verdict as it is saved.
 #[derive(Deserialize)]
-struct Saved {
-    /// The version of the form.
+struct SavedVerdict {
     version: u32,
-    /// `Verdict`.
     kind: String,
-    /// The rest.
     #[serde(flatten)]
     report: VerdictReport,
 }
 
-/// Reads a report again from its JSON.
+/// Parses a saved verdict.
 ///
 /// # Errors
-/// Refuses what is no verdict, one of another version, and names and times that no leeward wrote: they go into Git.
+/// Refuses another kind or version of report. Also refuses an invalid backup name or time, because both are written to Git.
+// RENAME: parse_verdict
 pub fn verdict_read(text: &str) -> Result<VerdictReport, Failure> {
-    let hint = "leeward verify --verdict-out FILE";
-    let saved: Saved =
+    let hint = &Hint::from(SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")));
+    let saved: SavedVerdict =
         serde_json::from_str(text).map_err(|error| refused(format!("it is no verdict: {error}")).hint(hint))?;
     if saved.kind != "Verdict" || saved.version != json::VERSION {
         let found = format!("`{}` of version `{}`", saved.kind.escape_debug(), saved.version);

@@ -1,14 +1,14 @@
-//! The verdict in its three forms, whole, and read again.
+//! Tests of the text, Markdown and JSON forms of a verdict.
 
 use super::*;
 use crate::verify::CheckName;
 
 /// Returns a verdict with one check of each outcome.
 pub(super) fn report() -> VerdictReport {
-    let check = |name, outcome, fact: &str, hint: Option<&str>| Check {
+    let check = |name, outcome, message: &str, hint: Option<&str>| Check {
         name,
         outcome,
-        fact: fact.to_owned(),
+        fact: message.to_owned(),
         hint: hint.map(Into::into),
     };
     VerdictReport {
@@ -46,13 +46,13 @@ pub(super) fn report() -> VerdictReport {
         change: Some("0a1b2c3d4e5f6071".to_owned()),
         at: "2026-11-22T10:38:00Z".to_owned(),
         opened_at: "2026-11-22T10:00:00Z".to_owned(),
-        next: Some("leeward verify --incident minio-a-1122".into()),
+        next: Some(Hint::Advice("leeward verify --incident minio-a-1122".to_owned())),
     }
 }
 
 #[test]
-fn every_line_of_the_text_says_outcome_check_and_fact() {
-    let want = "\
+fn each_check_has_a_line_with_outcome_name_and_message() {
+    let expected = "\
 1 of 4 checks passed, 1 failed, 1 waiting, 1 cannot tell
 passed       merged     4be1c70 is in main (merge 77aa0e3)
 cannot tell  applied    Flux `Kustomization flux-system/pxc` was not read: user `ci` may not `get`
@@ -62,21 +62,21 @@ waiting      observed   the cluster is `initializing`
 failed       backup     `leeward-minio-a-1122-1` Failed | <b>
 Next: leeward verify --incident minio-a-1122
 ";
-    assert_eq!(report().text(true), want);
+    assert_eq!(report().text(true), expected);
     let short = report().text(false);
     assert!(
         short.starts_with("1 of 4 checks passed, 1 failed, 1 waiting, 1 cannot tell\ncannot tell  applied "),
         "{short}"
     );
-    let all = VerdictReport { verdict: Outcome::Passed, next: None, ..report() };
-    let all = VerdictReport { checks: all.checks[..1].to_vec(), ..all };
-    let want = "1 of 1 check passed; 38 min after the incident was opened\n\
+    let passed = VerdictReport { verdict: Outcome::Passed, next: None, ..report() };
+    let passed = VerdictReport { checks: passed.checks[..1].to_vec(), ..passed };
+    let expected = "1 of 1 check passed; 38 min after the incident was opened\n\
                 passed       merged     4be1c70 is in main (merge 77aa0e3)\n";
-    assert_eq!(all.text(true), want);
+    assert_eq!(passed.text(true), expected);
 }
 
 #[test]
-fn a_pull_request_and_a_page_have_the_text_in_a_fence() {
+fn markdown_has_the_text_in_code_fences() {
     let report = report();
     let page = format!(
         "## failed: incident minio-a-1122, stage protect\n\n```text\n{}```\n\n<details><summary>Details</summary>\n\n\
@@ -90,24 +90,24 @@ fn a_pull_request_and_a_page_have_the_text_in_a_fence() {
 }
 
 #[test]
-fn what_is_saved_is_read_again_and_nothing_else_is() {
+fn parses_a_saved_verdict_and_refuses_invalid_ones() {
     let report = report();
     let json = report.json();
     assert!(json.starts_with("{\n  \"version\": 1,\n  \"kind\": \"Verdict\",\n"), "{json}");
     assert_eq!(verdict_read(&json), Ok(report));
-    let of = |text: &str| verdict_read(text).unwrap_err().fact;
+    let parse_error = |text: &str| verdict_read(text).unwrap_err().fact;
     assert_eq!(
-        of(&json.replace("\"version\": 1", "\"version\": 2")),
+        parse_error(&json.replace("\"version\": 1", "\"version\": 2")),
         "it is `Verdict` of version `2`, not `Verdict` of version `1`"
     );
     assert_eq!(
-        of(&json.replace("\"Verdict\"", "\"Plan\"")),
+        parse_error(&json.replace("\"Verdict\"", "\"Plan\"")),
         "it is `Plan` of version `1`, not `Verdict` of version `1`"
     );
-    assert!(of("{}").starts_with("it is no verdict: "));
-    let name = of(&json.replace("\"name\": \"leeward-minio-a-1122-1\"", "\"name\": \"Not A Name\\n\""));
+    assert!(parse_error("{}").starts_with("it is no verdict: "));
+    let name = parse_error(&json.replace("\"name\": \"leeward-minio-a-1122-1\"", "\"name\": \"Not A Name\\n\""));
     assert_eq!(name, "`backup/name` `Not A Name\\n` is not a name Kubernetes accepts");
-    assert_eq!(of(&json.replace("2026-11-22T10:38:00Z", "soon")), "`at` `soon` is not an RFC 3339 time");
+    assert_eq!(parse_error(&json.replace("2026-11-22T10:38:00Z", "soon")), "`at` `soon` is not an RFC 3339 time");
     let older = json.replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
     assert_eq!(verdict_read(&older).map(|read| read.change), Ok(None));
 }

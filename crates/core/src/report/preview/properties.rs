@@ -1,5 +1,5 @@
-//! Laws of the report: whatever a repository holds, every comment keeps its limit, closes what it opens and names every
-//! object, and nothing of the texts acts on a terminal or a forge.
+//! Property tests of the preview report with arbitrary text from the repository: comments stay within their size
+//! limit, and the text cannot inject Markdown or terminal escapes.
 
 use proptest::collection::vec;
 use proptest::option;
@@ -12,9 +12,9 @@ use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::{ApplyMethod, Basis, Change, Unsure};
 
-/// Texts that would like to act.
+/// Generates text with Markdown, HTML and terminal escape sequences.
 fn hostile() -> impl Strategy<Value = String> {
-    let bad = [
+    let special = [
         "```",
         "</details>",
         "@all",
@@ -37,7 +37,8 @@ fn hostile() -> impl Strategy<Value = String> {
         "a",
         " ",
     ];
-    let pieces = vec(prop_oneof![proptest::sample::select(bad.to_vec()).prop_map(str::to_owned), "[a-z]{1,8}"], 0..12);
+    let pieces =
+        vec(prop_oneof![proptest::sample::select(special.to_vec()).prop_map(str::to_owned), "[a-z]{1,8}"], 0..12);
     prop_oneof![4 => pieces.prop_map(|pieces| pieces.concat()), 1 => (1usize..1_200).prop_map(|n| "w`<".repeat(n)), 1 => (1usize..1_200).prop_map(|n| "`".repeat(n))]
 }
 
@@ -65,10 +66,11 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
         Action::CannotTell,
     ]);
     let finding = (hostile(), option::of(hostile()))
-        .prop_map(|(fact, hint)| Finding { hint: hint.map(Into::into), ..Finding::warn("some-guard", fact) });
+        .prop_map(|(message, hint)| Finding { hint: hint.map(Into::into), ..Finding::warn("some-guard", message) });
     let changes = || vec(change(), 0..4);
-    let said = (option::of((hostile(), option::of(hostile()))), vec((hostile(), hostile()), 0..3), vec(finding, 0..3));
-    ("[a-z]{8,20}", hostile(), action, (changes(), changes(), changes()), said).prop_map(
+    let messages =
+        (option::of((hostile(), option::of(hostile()))), vec((hostile(), hostile()), 0..3), vec(finding, 0..3));
+    ("[a-z]{8,20}", hostile(), action, (changes(), changes(), changes()), messages).prop_map(
         |(name, kind, action, (intended, drift, effective), (trouble, unsure, findings))| ObjectPreview {
             id: ObjectId {
                 group: String::new(),
@@ -78,9 +80,9 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
                 name,
             },
             action,
-            trouble: trouble.map(|(fact, hint)| Trouble {
+            trouble: trouble.map(|(message, hint)| Trouble {
                 reason: Reason::Forbidden,
-                fact,
+                fact: message,
                 hint: hint.map(Into::into),
             }),
             basis: Basis::Predicted,
@@ -129,7 +131,7 @@ proptest! {
             prop_assert!(part.len() <= limit, "part {} has {} of {limit}", number + 1, part.len());
             let head = format!("<!-- leeward:preview part={} of={} -->\n## ", number + 1, parts.len());
             prop_assert!(part.starts_with(&head));
-            // Whatever others wrote lies in fences. Outside of them, and of the mark, are only words of leeward.
+            // Text from the repository appears only inside code fences.
             let mut fence = None::<String>;
             for line in part.lines().skip(1) {
                 match &fence {
@@ -151,11 +153,11 @@ proptest! {
     }
 
     #[test]
-    fn nothing_acts_on_a_terminal(report in report()) {
+    fn output_has_no_control_characters(report in report()) {
         let texts = [report.text(true) + &report.text(false), report.json(), report.comments("preview", usize::MAX).concat()];
         for text in &texts {
-            let acts = |c: char| c != '\n' && (c.is_control() || c == '\u{202e}');
-            prop_assert!(!text.chars().any(acts), "acts");
+            let is_unsafe = |c: char| c != '\n' && (c.is_control() || c == '\u{202e}');
+            prop_assert!(!text.chars().any(is_unsafe), "{text:?}");
         }
         prop_assert!(serde_json::from_str::<Value>(&texts[1]).is_ok());
     }

@@ -1,0 +1,174 @@
+//! Lays out reports for a terminal, as sentences, tables and labelled rows:
+//!
+//! ```text
+//! Move the backups of shop/db from minio-a to minio-b
+//!   warning   the text of a row, wrapped at 100 columns
+//!             hint: --all
+//! Next: leeward propose
+//! ```
+//!
+//! All text is escaped, so names from a repository cannot control the terminal.
+
+use super::escape::escaped;
+use super::phrases::{few, grouped};
+use super::{Style, StyledText};
+use crate::redact;
+use crate::suggestion::Hint;
+
+/// The column at which prose is wrapped.
+pub(super) const WIDTH: usize = 100;
+/// The column at which the text of a row starts.
+pub(super) const INDENT: usize = 12;
+
+pub(super) const WARNING: Label = Label { text: "warning", style: Style::Warning };
+pub(super) const REFUSED: Label = Label { text: "refused", style: Style::Error };
+
+/// The word in front of a row. A string converts into a plain label.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) struct Label {
+    text: &'static str,
+    style: Style,
+}
+
+impl From<&'static str> for Label {
+    fn from(text: &'static str) -> Self {
+        Self { text, style: Style::Plain }
+    }
+}
+
+#[derive(Default)]
+pub(super) struct TextWriter {
+    output: StyledText,
+    /// Consecutive rows with the same label show it only once.
+    previous_label: Option<Label>,
+}
+
+impl TextWriter {
+    pub(super) fn finish(self) -> StyledText {
+        self.output
+    }
+
+    /// Writes a line without wrapping it.
+    pub(super) fn line(&mut self, line: &str) {
+        self.styled_line(Style::Plain, line);
+    }
+
+    pub(super) fn styled_line(&mut self, style: Style, line: &str) {
+        self.end_line(style, line);
+        self.repeat_label();
+    }
+
+    /// Writes wrapped text with a hanging indent.
+    pub(super) fn sentence(&mut self, text: &str) {
+        self.styled_sentence(Style::Plain, text);
+    }
+
+    pub(super) fn styled_sentence(&mut self, style: Style, text: &str) {
+        for (index, line) in wrapped(text, WIDTH - 2).iter().enumerate() {
+            let indent = if index == 0 { "" } else { "  " };
+            self.styled_line(style, &format!("{indent}{line}"));
+        }
+    }
+
+    /// Writes each text as a wrapped row.
+    pub(super) fn rows(&mut self, label: impl Into<Label> + Copy, texts: impl IntoIterator<Item = impl AsRef<str>>) {
+        for text in texts {
+            self.exact(label, wrapped(text.as_ref(), WIDTH - INDENT));
+        }
+    }
+
+    // RENAME: unwrapped_rows
+    pub(super) fn exact(&mut self, label: impl Into<Label> + Copy, lines: impl IntoIterator<Item = impl AsRef<str>>) {
+        for line in lines {
+            self.styled_row(label, Style::Plain, line.as_ref());
+        }
+    }
+
+    pub(super) fn styled_row(&mut self, label: impl Into<Label>, style: Style, line: &str) {
+        let label = label.into();
+        let prefix = if self.previous_label == Some(label) { String::new() } else { format!("  {}", label.text) };
+        let padding = " ".repeat(INDENT.saturating_sub(prefix.len()).max(1));
+
+        self.output.push(label.style, &prefix);
+        self.end_line(style, &format!("{padding}{line}"));
+        self.previous_label = Some(label);
+    }
+
+    /// Makes the next row show its label even if the previous row had the same one.
+    pub(super) fn repeat_label(&mut self) {
+        self.previous_label = None;
+    }
+
+    /// Writes a hint on one line, so that it can be copied.
+    pub(super) fn hint(&mut self, indent: usize, hint: Option<&Hint>) {
+        if let Some(hint) = hint {
+            self.output.push(Style::Plain, &" ".repeat(indent));
+            self.output.push(Style::Hint, "hint");
+            self.end_line(Style::Plain, &format!(": {hint}"));
+        }
+    }
+
+    pub(super) fn table(&mut self, headers: &[&str], rows: impl IntoIterator<Item = Vec<String>>) {
+        let header_row = headers.iter().map(ToString::to_string).collect();
+        let rows: Vec<Vec<String>> = std::iter::once(header_row).chain(rows).collect();
+        let column_width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max().unwrap_or_default();
+        let widths: Vec<usize> = (0..headers.len()).map(column_width).collect();
+
+        for row in &rows {
+            let cells = row.iter().zip(&widths).map(|(cell, width)| format!("{cell:<width$}"));
+            self.line(&cells.collect::<Vec<_>>().join("  "));
+        }
+    }
+
+    /// Writes pairs of a name and a message. Names with the same message share a line.
+    // RENAME: grouped_messages
+    pub(super) fn alike(&mut self, messages: impl IntoIterator<Item = (String, String)>) {
+        for (message, names) in grouped(messages.into_iter().map(|(name, message)| (message, name))) {
+            if !message.is_empty() {
+                self.sentence(&format!("  {}: {message}", few(&names)));
+            }
+        }
+    }
+
+    /// Writes `Next:` with the commands, on the same line if there is only one and it fits.
+    // RENAME: next_commands
+    pub(super) fn next<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
+        let commands: Vec<String> =
+            commands.into_iter().map(|hint| hint.clone().redacted(redact::text).to_string()).collect();
+        if commands.is_empty() {
+            return;
+        }
+
+        self.output.push(Style::Hint, "Next");
+        match commands.as_slice() {
+            [only] if only.chars().count() + "Next: ".len() <= WIDTH => self.line(&format!(": {only}")),
+            _ => {
+                self.line(":");
+                for command in &commands {
+                    self.line(&format!("  {command}"));
+                }
+            }
+        }
+    }
+
+    fn end_line(&mut self, style: Style, text: &str) {
+        self.output.push(style, escaped(text).trim_end());
+        self.output.push(Style::Plain, "\n");
+    }
+}
+
+/// Breaks `text` at spaces into lines of at most `width` characters. Each line keeps the indentation of the first.
+pub(super) fn wrapped(text: &str, width: usize) -> Vec<String> {
+    let content = text.trim_start_matches(' ');
+    let indent = &text[..text.len() - content.len()];
+
+    let mut lines: Vec<String> = Vec::new();
+    for word in content.split(' ') {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + 1 + word.chars().count() <= width => line.extend([" ", word]),
+            _ => lines.push(format!("{indent}{word}")),
+        }
+    }
+
+    lines
+}
