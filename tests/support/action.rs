@@ -1,30 +1,36 @@
-//! The scripts of the composite actions, as a runner would run them.
+//! Runs the composite actions in `.github/actions` the way a GitHub Actions runner does.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Returns the one step of an action as a runner starts it: its script, its variables with the inputs in them.
+/// Configures `bash` to run the only step of an action, with the inputs substituted into the step's `env`.
+// RENAME: action_command
 pub(crate) fn step(action: &str, inputs: &[(&str, &str)], mut bash: Command) -> Command {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(".github/actions").join(action).join("action.yml");
     let text = std::fs::read_to_string(path).unwrap();
     let action = leeward::model::yaml::documents(&text).unwrap().remove(0);
-    let known = action["inputs"].as_object().unwrap();
-    assert!(inputs.iter().all(|(name, _)| known.contains_key(*name)), "{inputs:?}");
-    let [step] = action["runs"]["steps"].as_array().unwrap().as_slice() else { panic!("one step: {action}") };
+
+    let declared = action["inputs"].as_object().unwrap();
+    assert!(inputs.iter().all(|(name, _)| declared.contains_key(*name)), "undeclared input in {inputs:?}");
+    let input_value = |name: &str| match inputs.iter().find(|(input, _)| *input == name) {
+        Some((_, value)) => *value,
+        None => declared[name]["default"].as_str().unwrap_or_default(),
+    };
+
+    let [step] = action["runs"]["steps"].as_array().unwrap().as_slice() else { panic!("expected one step: {action}") };
     bash.args(["-eo", "pipefail", "-c", step["run"].as_str().unwrap()]);
     for (variable, expression) in step["env"].as_object().unwrap() {
         let expression = expression.as_str().unwrap();
-        let name = expression.strip_prefix("${{ inputs.").and_then(|rest| rest.strip_suffix(" }}"));
-        let default = |name: &str| known[name]["default"].as_str().unwrap_or_default();
-        let given = |name: &str| inputs.iter().find(|(input, _)| *input == name).map(|(_, value)| *value);
-        bash.env(variable, name.map_or(expression, |name| given(name).unwrap_or_else(|| default(name))));
+        let input = expression.strip_prefix("${{ inputs.").and_then(|rest| rest.strip_suffix(" }}"));
+        bash.env(variable, input.map_or(expression, input_value));
     }
     bash
 }
 
-/// Returns the value of a name in a file of outputs.
+/// Returns one value from the content of a `GITHUB_OUTPUT` file, whose entries start with `NAME<<DELIMITER`.
+// RENAME: action_output
 pub(crate) fn output(text: &str, name: &str) -> Option<String> {
     let mut lines = text.lines();
-    let mark = lines.find_map(|line| line.strip_prefix(&format!("{name}<<")))?;
-    Some(lines.take_while(|line| *line != mark).collect::<Vec<_>>().join("\n"))
+    let delimiter = lines.find_map(|line| line.strip_prefix(&format!("{name}<<")))?;
+    Some(lines.take_while(|line| *line != delimiter).collect::<Vec<_>>().join("\n"))
 }

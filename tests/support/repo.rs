@@ -65,6 +65,12 @@ impl Run {
         self
     }
 
+    /// Asserts that the exit code is 0 and stderr is empty.
+    #[track_caller]
+    pub(crate) fn assert_clean_exit(&self) {
+        assert!(self.code == 0 && self.stderr.is_empty(), "{self:#?}");
+    }
+
     /// Parses stdout as JSON.
     #[track_caller]
     pub(crate) fn json(&self) -> Value {
@@ -80,7 +86,13 @@ impl TestRepo {
         fs::create_dir(&path).unwrap();
 
         let repo = Self { home, path, extra_env: BTreeMap::new() };
-        repo.git(&["init", "-q", "-b", "main"]);
+        // Without the sample hooks, the repository is quicker to create and to copy.
+        repo.git(&["init", "-q", "--template=", "-b", "main"]);
+        for directory in [".git/hooks", ".git/info"] {
+            fs::create_dir(repo.path.join(directory)).unwrap();
+        }
+        // Otherwise every commit and merge starts `git maintenance`.
+        repo.append(".git/config", "[maintenance]\n\tauto = false\n");
         repo
     }
 
@@ -184,6 +196,12 @@ impl TestRepo {
     /// Merges a branch into the current one, as a fast-forward if possible.
     pub(crate) fn merge(&self, branch: &str) {
         self.git(&["merge", "-q", "--no-edit", branch]);
+    }
+
+    /// Fast-forwards the current branch to another one.
+    #[track_caller]
+    pub(crate) fn fast_forward(&self, branch: &str) {
+        self.git(&["merge", "-q", "--ff-only", branch]);
     }
 
     /// Returns the object id of a revision.

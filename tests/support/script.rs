@@ -1,12 +1,15 @@
-//! Programs that tests write and run.
+//! Writes shell scripts that tests use as fake programs and Git hooks.
 
 use std::path::Path;
 use std::process::Command;
 
-/// Writes a program of the shell. Another process does it: whatever this one has open for writing, a process that another thread
-/// starts has open too for a moment, and then the program cannot be run.
+/// Writes an executable shell script.
+///
+/// A child process writes the file. If this process opened it for writing, a fork in another test thread could briefly
+/// inherit the descriptor, and running the script would fail with `ETXTBSY`.
+// RENAME: write_script
 pub(crate) fn script(path: &Path, lines: &str) {
     let write = r#"printf '#!/bin/sh\n%s\n' "$2" > "$1" && chmod 755 "$1""#;
-    let written = Command::new("/bin/sh").args(["-c", write, "sh"]).arg(path).arg(lines).status().unwrap();
-    assert!(written.success(), "{}", path.display());
+    let status = Command::new("/bin/sh").args(["-c", write, "sh"]).arg(path).arg(lines).status().unwrap();
+    assert!(status.success(), "{}", path.display());
 }

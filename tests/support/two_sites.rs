@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::support::repo::{TestRepo, build};
+
 pub(crate) const SITES: [&str; 2] = ["eu", "us"];
 
 /// `leeward.yaml` without contexts.
@@ -16,17 +18,20 @@ targets:
 /// The lines of `leeward.yaml` that give each cluster the context named after its root.
 pub(crate) const CONTEXTS: &str = "clusters:\n  'eu:shop/db': {context: eu}\n  'us:shop/db': {context: us}\n";
 
-const CLUSTER: &str = "\
+/// The path of the manifest that both sites include.
+pub(crate) const MANIFEST: &str = "base/db.yaml";
+
+/// The content of [`MANIFEST`]. The schedules come last, so that tests can append one.
+pub(crate) const CLUSTER: &str = "\
 apiVersion: pxc.percona.com/v1
 kind: PerconaXtraDBCluster
-metadata: {name: db, namespace: shop}
+metadata:
+  name: db
+  namespace: shop
 spec:
   crVersion: 1.20.0
   backup:
     image: backup
-    pitr: {enabled: true, storageName: old-binlogs}
-    schedule:
-      - {name: daily, schedule: '0 3 * * *', keep: 3, storageName: old}
     storages:
       old:
         type: s3
@@ -34,13 +39,105 @@ spec:
       old-binlogs:
         type: s3
         s3: {endpointUrl: 'http://127.0.0.1:1', bucket: pxc/binlogs, region: us-east-1, credentialsSecret: keys}
+    pitr:
+      enabled: true
+      storageName: old-binlogs
+    schedule:
+    - name: daily
+      schedule: 0 3 * * *
+      keep: 3
+      storageName: old
 ";
+
+/// The two sites in a [`TestRepo`].
+pub(crate) struct TwoSites {
+    pub(crate) repo: TestRepo,
+}
+
+impl TwoSites {
+    /// Creates the repository. `contexts` is appended to `leeward.yaml`: see [`CONTEXTS`].
+    pub(crate) fn new(contexts: &str) -> Self {
+        Self { repo: TestRepo::with_files(files(contexts)) }
+    }
+
+    /// Commits S3 targets with the endpoints `https://NAME.example`.
+    pub(crate) fn add_targets(&self, names: &[&str]) {
+        for name in names {
+            let target = json!({
+                "type": "s3", "endpoint": format!("https://{name}.example"), "bucket": "backups", "region": "eu-1",
+                "credentialsSecret": name,
+            });
+            self.repo.replace("leeward.yaml", "targets:\n", &format!("targets:\n  {name}: {target}\n"));
+        }
+        self.repo.commit("Add targets");
+    }
+
+    /// Replaces text in a file and commits the work tree.
+    #[track_caller]
+    pub(crate) fn edit(&self, file: &str, from: &str, to: &str) {
+        self.repo.replace(file, from, to);
+        self.repo.commit("Edit a file");
+    }
+
+    /// Makes a site use its own copy of the manifest, `SITE/db.yaml`. Does not commit.
+    pub(crate) fn unshare_base(&self, site: &str) {
+        self.repo.write(&format!("{site}/db.yaml"), &self.repo.read(MANIFEST));
+        self.repo.replace(&format!("{site}/kustomization.yaml"), "../base", "db.yaml");
+    }
+
+    /// Moves the namespace from the manifest to the kustomization of each site. Does not commit.
+    pub(crate) fn move_namespace_to_sites(&self) {
+        self.repo.replace(MANIFEST, "  namespace: shop\n", "");
+        for site in SITES {
+            self.repo.replace(&format!("{site}/kustomization.yaml"), "resources:", "namespace: shop\nresources:");
+        }
+    }
+
+    /// Proposes a change for the cluster of `eu` and merges it. Returns the output with all findings.
+    #[track_caller]
+    pub(crate) fn propose_and_merge(&self, flags: &str) -> String {
+        self.run_and_merge(&format!("leeward propose --cluster eu:db {flags}"))
+    }
+
+    /// Runs a line that starts with `leeward` and merges the branch that it creates. Returns the output with all findings.
+    #[track_caller]
+    pub(crate) fn run_and_merge(&self, line: &str) -> String {
+        let args: Vec<&str> = line.split_whitespace().skip(1).collect();
+        let run = self.repo.leeward_details(&args).success();
+
+        for branch in self.repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]).lines() {
+            self.repo.fast_forward(branch);
+            self.repo.git(&["branch", "-q", "-d", branch]);
+        }
+        run.stdout
+    }
+
+    /// Builds a site with the `kustomize` program and returns `spec.backup` of its only cluster.
+    pub(crate) fn build_spec(&self, site: &str) -> Value {
+        let mut cluster: Value = serde_yaml::from_str(&build(&self.repo.repo().join(site))).unwrap();
+        cluster["spec"]["backup"].take()
+    }
+
+    /// Returns the JSON report of `leeward status`.
+    pub(crate) fn read_status(&self) -> Value {
+        self.repo.leeward(&["status", "--format", "json"]).json()
+    }
+}
+
+/// Returns a Flux Kustomization that deploys `path`.
+pub(crate) fn flux_kustomization(name: &str, path: &str) -> Value {
+    json!({
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "metadata": {"name": name, "namespace": "flux-system"},
+        "spec": {"path": path, "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
+    })
+}
 
 /// Returns the files of the repository by path.
 pub(crate) fn files(contexts: &str) -> BTreeMap<String, String> {
     let files = [
         ("leeward.yaml", format!("{CONFIG}{contexts}")),
-        ("base/db.yaml", CLUSTER.to_owned()),
+        (MANIFEST, CLUSTER.to_owned()),
         ("base/kustomization.yaml", "resources:\n  - db.yaml\n".to_owned()),
         ("eu/kustomization.yaml", "resources:\n  - ../base\n".to_owned()),
         ("us/kustomization.yaml", "resources:\n  - ../base\n".to_owned()),

@@ -1,16 +1,17 @@
-//! What hints name: the thing that was most likely meant, and nothing that cannot help. That each of them works is checked
-//! wherever the program runs.
+//! Hints suggest the most likely correction, and never a flag that cannot help.
+//!
+//! These tests check the text of hints. `support::suggestions` also follows each hint to check that it works.
 
-use crate::support::repo::{Run, World};
+use crate::support::repo::{Run, TestRepo};
 
-/// What a cluster needs beside its `spec`.
-const HEAD: &str =
+/// A cluster manifest without its `spec`.
+const MANIFEST_HEADER: &str =
     "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: shop, namespace: db}\n";
-/// A backup block with one storage.
+/// A `spec.backup` with one storage.
 const BACKUP: &str = "{storages: {minio-a: {type: s3, s3: {bucket: shop, credentialsSecret: keys, endpointUrl: 'https://minio-a.example:9000'}}}, \
                       schedule: [{name: daily, schedule: '0 3 * * *', keep: 5, storageName: minio-a}]}";
-/// A place that stands in no file.
-const INLINE: [&str; 8] = [
+/// Flags that define a target which is not in `leeward.yaml`.
+const INLINE_TARGET: [&str; 8] = [
     "--endpoint",
     "https://minio-b.example:9000",
     "--bucket",
@@ -21,124 +22,141 @@ const INLINE: [&str; 8] = [
     "minio-b-keys",
 ];
 
-/// Returns a repository with one cluster.
-fn shop(version: &str, backup: &str) -> World {
-    let world = World::empty();
-    world.write("db/kustomization.yaml", "resources: [cr.yaml]\n");
-    world.write("db/cr.yaml", &format!("{HEAD}spec: {{crVersion: {version}, backup: {backup}}}\n"));
-    world.commit("first");
-    world
+/// Returns a repository with the cluster `db/shop`.
+fn repo_with_cluster(version: &str, backup: &str) -> TestRepo {
+    let repo = TestRepo::empty();
+    repo.write("db/kustomization.yaml", "resources: [cr.yaml]\n");
+    repo.write("db/cr.yaml", &format!("{MANIFEST_HEADER}spec: {{crVersion: {version}, backup: {backup}}}\n"));
+    repo.commit("first");
+    repo
 }
 
-/// Moves the backups of the cluster to the place that stands in no file.
-fn moved(world: &World, verb: &str, more: &[&str]) -> Run {
-    world.leeward(&[&[verb][..], more, &INLINE].concat())
+fn run_with_inline_target(repo: &TestRepo, command: &str, flags: &[&str]) -> Run {
+    repo.leeward(&[&[command][..], flags, &INLINE_TARGET].concat())
 }
 
-/// Asserts what a refusal says last.
 #[track_caller]
-fn assert_ends(run: &Run, end: &str) {
+fn assert_error_ends_with(run: &Run, end: &str) {
     assert!(run.code > 1 && run.stderr.ends_with(end), "{run:?}");
 }
 
 #[test]
 fn an_incident_remembers_a_target_that_was_typed_inline() {
-    let world = shop("1.19.0", BACKUP);
-    assert_eq!(moved(&world, "propose", &["--storage", "minio-a"]).code, 0);
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
+    let repo = repo_with_cluster("1.19.0", BACKUP);
+    run_with_inline_target(&repo, "propose", &["--storage", "minio-a"]).success();
+    repo.fast_forward("leeward/minio-a-1122/protect");
+
     let patch = "db/recovery/minio-a-1122/backup-patch.yaml";
     let kustomization = "db/kustomization.yaml";
-    let was = world.read(patch);
-    world.write(kustomization, "resources: [cr.yaml]\n");
-    world.commit("cleaned up");
-    let status = world.leeward(&["status"]);
+    let original_patch = repo.read(patch);
+    repo.write(kustomization, "resources: [cr.yaml]\n");
+    repo.commit("cleaned up");
+
+    let status = repo.leeward(&["status"]);
     let next = "leeward propose --incident minio-a-1122 --cluster db:db/shop";
     assert!(status.stdout.contains(next), "{status:?}");
-    let words: Vec<&str> = next.split(' ').skip(1).collect();
-    assert_eq!(world.leeward(&words).code, 0);
-    assert_eq!(world.show("leeward/minio-a-1122/protect", patch), was);
+
+    let args: Vec<&str> = next.split(' ').skip(1).collect();
+    repo.leeward(&args).success();
+    assert_eq!(repo.show("leeward/minio-a-1122/protect", patch), original_patch);
 }
 
 #[test]
-fn a_cluster_older_than_the_known_rules_is_raised_and_no_flag_is_named() {
-    let world = shop("1.9.0", BACKUP);
-    for more in [&["--storage", "minio-a"][..], &["--storage", "minio-a", "--operator-version", "1.19.0"]] {
+fn an_unsupported_cr_version_suggests_an_upgrade_instead_of_a_flag() {
+    let repo = repo_with_cluster("1.9.0", BACKUP);
+    for flags in [&["--storage", "minio-a"][..], &["--storage", "minio-a", "--operator-version", "1.19.0"]] {
         let end = "caused by: `crVersion` 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: raise `spec.crVersion` to 1.10.0 or newer\n";
-        assert_ends(&moved(&world, "plan", more), end);
+        assert_error_ends_with(&run_with_inline_target(&repo, "plan", flags), end);
     }
 }
 
 #[test]
-fn a_mistyped_storage_is_answered_with_the_one_that_was_meant() {
+fn a_mistyped_storage_or_cluster_suggests_the_closest_name() {
     let storages =
         "archive: {type: s3, s3: {bucket: old, credentialsSecret: keys, endpointUrl: 'https://old.example'}}, minio-a:";
-    let world = shop("1.19.0", &BACKUP.replace("minio-a: {", &format!("{storages} {{")));
-    assert_ends(&moved(&world, "plan", &["--storage", "minio-aa"]), "\nhint: --storage minio-a\n");
-    assert_ends(&moved(&world, "plan", &["--storage", "minio-aa", "--all"]), "\nhint: --storage minio-a\n");
-    assert_ends(&moved(&world, "plan", &["--storage", "backups"]), "\nhint: --storage NAME\n");
-    assert_ends(
-        &moved(&world, "plan", &["--storage", "minio-a", "--cluster", "shpo"]),
+    let repo = repo_with_cluster("1.19.0", &BACKUP.replace("minio-a: {", &format!("{storages} {{")));
+    assert_error_ends_with(
+        &run_with_inline_target(&repo, "plan", &["--storage", "minio-aa"]),
+        "\nhint: --storage minio-a\n",
+    );
+    assert_error_ends_with(
+        &run_with_inline_target(&repo, "plan", &["--storage", "minio-aa", "--all"]),
+        "\nhint: --storage minio-a\n",
+    );
+    assert_error_ends_with(
+        &run_with_inline_target(&repo, "plan", &["--storage", "backups"]),
+        "\nhint: --storage NAME\n",
+    );
+    assert_error_ends_with(
+        &run_with_inline_target(&repo, "plan", &["--storage", "minio-a", "--cluster", "shpo"]),
         "\nhint: --cluster db:db/shop\n",
     );
 }
 
 #[test]
-fn a_mistyped_target_is_answered_with_the_one_that_was_meant() {
-    let world = World::gitops();
-    for (typed, meant) in [
+fn a_mistyped_target_suggests_the_closest_name() {
+    let repo = TestRepo::gitops();
+    for (target, hint) in [
         ("minio-bb", "--to minio-b"),
         ("archiv", "--to archive"),
         ("zzz", "--endpoint URL --bucket NAME --credentials-secret NAME"),
     ] {
-        let run = world.leeward(&["plan", "--storage", "minio-a", "--to", typed]);
-        assert_ends(&run, &format!("\nhint: {meant}\n"));
+        let run = repo.leeward_details(&["plan", "--storage", "minio-a", "--to", target]);
+        assert_error_ends_with(&run, &format!("\nhint: {hint}\n"));
         assert!(!run.stdout.contains("warning"), "{run:?}");
     }
 }
 
 #[test]
-fn another_storage_after_a_buffer_is_answered_with_what_moves_the_backups_there() {
-    let world = World::gitops();
-    assert_eq!(world.leeward(&["propose", "--storage", "minio-a", "--to", "nas"]).code, 0);
-    let of_incident = ["propose", "--incident", "minio-a-1122", "--to", "minio-b"];
-    assert_ends(&world.leeward(&of_incident), "\nhint: leeward plan --storage minio-a --to minio-b\n");
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    assert_ends(&world.leeward(&of_incident), "\nhint: leeward plan --storage nas --to minio-b\n");
-    assert_ends(&world.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b"]), "\nhint: --storage nas\n");
-    assert_eq!(world.leeward(&["propose", "--storage", "nas", "--to", "minio-b"]).code, 0);
+fn retargeting_a_buffer_suggests_a_new_failover() {
+    let repo = TestRepo::gitops();
+    repo.leeward(&["propose", "--storage", "minio-a", "--to", "nas"]).success();
+
+    let retarget = ["propose", "--incident", "minio-a-1122", "--to", "minio-b"];
+    assert_error_ends_with(&repo.leeward(&retarget), "\nhint: leeward plan --storage minio-a --to minio-b\n");
+
+    repo.fast_forward("leeward/minio-a-1122/protect");
+    assert_error_ends_with(&repo.leeward(&retarget), "\nhint: leeward plan --storage nas --to minio-b\n");
+    assert_error_ends_with(
+        &repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b"]),
+        "\nhint: --storage nas\n",
+    );
+    repo.leeward(&["propose", "--storage", "nas", "--to", "minio-b"]).success();
 }
 
 #[test]
-fn a_target_that_the_base_lacks_is_found_in_the_work_tree() {
-    let world = World::gitops();
-    world.git(&["update-ref", "refs/remotes/origin/main", "main"]);
-    world.git(&["remote", "add", "origin", world.top().to_str().unwrap()]);
+fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
+    let repo = TestRepo::gitops();
+    repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
+    repo.git(&["remote", "add", "origin", repo.top().to_str().unwrap()]);
     let new = "  new-store: {type: s3, endpoint: 'https://new.example', bucket: new, credentialsSecret: keys}\n";
-    world.write("leeward.yaml", &(world.read("leeward.yaml") + new));
+    repo.append("leeward.yaml", new);
+
     let to_new = ["propose", "--action", "move", "--storage", "minio-a", "--to", "new-store"];
     let end = "target-missing: target `new-store` is in your leeward.yaml, but not in the base: it is not committed or not pushed\nhint: --config leeward.yaml\n";
-    assert_ends(&world.leeward(&to_new), end);
-    world.commit("a new store");
-    assert_ends(&world.leeward(&to_new), end);
-    assert_eq!(world.leeward(&[&to_new[..], &["--config", "leeward.yaml"]].concat()).code, 0);
+    assert_error_ends_with(&repo.leeward(&to_new), end);
+
+    repo.commit("a new store");
+    assert_error_ends_with(&repo.leeward(&to_new), end);
+    repo.leeward(&[&to_new[..], &["--config", "leeward.yaml"]].concat()).success();
 }
 
 #[test]
 fn a_cluster_without_storages_has_nothing_to_move() {
-    let world = shop("1.19.0", "{pitr: {enabled: false}}");
+    let repo = repo_with_cluster("1.19.0", "{pitr: {enabled: false}}");
     let end = "`db/shop` lists no storage: there are no backups to move\n";
-    assert_ends(&world.leeward(&["plan"]), end);
-    assert_ends(
-        &moved(&world, "plan", &["--storage", "minio-a"]),
+    assert_error_ends_with(&repo.leeward(&["plan"]), end);
+    assert_error_ends_with(
+        &run_with_inline_target(&repo, "plan", &["--storage", "minio-a"]),
         "the cluster has no backup storage, so there is nothing to move\n",
     );
 }
 
 #[test]
-fn git_is_told_where_the_repository_is() {
-    let world = shop("1.19.0", BACKUP);
-    world.git(&["branch", "leeward"]);
-    let top = world.repo().display().to_string();
-    let run = moved(&world, "propose", &["--repo", &top, "--storage", "minio-a"]);
-    assert_ends(&run, &format!("\nhint: cd {top} && git branch -m leeward kept-leeward\n"));
+fn a_git_hint_changes_to_the_directory_of_the_repo_flag() {
+    let repo = repo_with_cluster("1.19.0", BACKUP);
+    repo.git(&["branch", "leeward"]);
+    let repo_path = repo.repo().display().to_string();
+    let run = run_with_inline_target(&repo, "propose", &["--repo", &repo_path, "--storage", "minio-a"]);
+    assert_error_ends_with(&run, &format!("\nhint: cd {repo_path} && git branch -m leeward kept-leeward\n"));
 }

@@ -2,8 +2,9 @@
 
 mod bad_flags;
 mod completion;
-mod found_out;
+mod default_output;
 mod hints;
+mod inferred_flags;
 mod output;
-mod short;
-mod spoken;
+mod overview;
+mod scripting;

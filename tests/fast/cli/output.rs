@@ -1,16 +1,16 @@
-//! What is printed: no secret in any form, JSON that parses, Markdown that holds together, reasons as given.
+//! Output is safe in every format: it has no secrets or control characters, and JSON and Markdown stay well-formed.
 
 use serde_json::Value;
 
-use crate::support::refusal::{FAILOVER, failover};
-use crate::support::repo::World;
+use crate::support::gitops::{FAILOVER, failover};
+use crate::support::repo::{Run, TestRepo};
 
-/// The CR.
-const CR: &str = "base/pxc/cluster.yaml";
+/// The manifest that both clusters share.
+const MANIFEST: &str = "base/pxc/cluster.yaml";
 
-/// The example repository with keys written out where people write them out.
-fn leaky() -> World {
-    let world = World::gitops();
+/// Returns the example repository with plain-text secrets in the manifest. Each secret contains `sesame`.
+fn repo_with_secrets() -> TestRepo {
+    let repo = TestRepo::gitops();
     let options = "        nodeSelector:\n          workload: backup\n";
     let with_keys = format!(
         "{options}        containerOptions:\n          \
@@ -28,9 +28,9 @@ fn leaky() -> World {
             - sesame-eight\n            \
             - \"--header=Authorization: Bearer sesame-nine\"\n"
     );
-    world.replace(CR, options, &with_keys);
-    world.replace(
-        CR,
+    repo.replace(MANIFEST, options, &with_keys);
+    repo.replace(
+        MANIFEST,
         "    storages:\n",
         "    annotations:\n      \
         x: y\n      \
@@ -42,46 +42,49 @@ fn leaky() -> World {
         bucket: old\n          \
         endpointUrl: https://key:sesame/three@old.example:9000\n",
     );
-    world.commit("keys in Git");
-    world
+    repo.commit("keys in Git");
+    repo
 }
 
 #[test]
-fn prints_no_secret_in_any_form() {
-    let world = leaky();
-    for verb in ["plan", "propose"] {
+fn no_format_prints_a_secret() {
+    let repo = repo_with_secrets();
+    for command in ["plan", "propose"] {
         for format in ["text", "markdown", "json"] {
-            let args = [&[verb][..], &FAILOVER[1..], &["--format", format]].concat();
-            let run = world.leeward(&args);
+            let args = [&[command][..], &FAILOVER[1..], &["--format", format]].concat();
+            let default = repo.leeward(&args).success();
+            assert!(!format!("{default:?}").contains("sesame"), "{default:?}");
+
+            let run = repo.leeward_details(&args);
             assert_eq!(run.code, 0, "{run:?}");
-            assert!(run.stdout.contains("secret-in-git"), "{verb} {format}: {run:?}");
+            assert!(run.stdout.contains("secret-in-git"), "{command} {format}: {run:?}");
             assert!(
                 !run.stdout.contains("sesame") && !run.stderr.contains("sesame"),
-                "{verb} {format}: {}",
+                "{command} {format}: {}",
                 run.stdout
             );
-            assert!(run.stdout.contains("minio-b-credentials"), "a reference is no secret: {}", run.stdout);
+            assert!(run.stdout.contains("minio-b-credentials"), "the name of a Secret must be shown: {}", run.stdout);
         }
     }
-    let message = world.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]);
+    let message = repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]);
     assert!(!message.contains("sesame"), "{message}");
 }
 
 #[test]
 fn json_is_one_flat_object() {
-    let world = World::gitops();
-    for (verb, proposal) in [("plan", false), ("propose", true)] {
-        let run = world.leeward(&[&[verb][..], &FAILOVER[1..], &["--format", "json"]].concat());
-        let report: Value = serde_json::from_str(&run.stdout).unwrap();
+    let repo = TestRepo::gitops();
+    for (command, has_proposal) in [("plan", false), ("propose", true)] {
+        let run = repo.leeward(&[&[command][..], &FAILOVER[1..], &["--format", "json"]].concat());
+        let report = run.json();
         assert_eq!((&report["version"], &report["kind"]), (&1.into(), &"Plan".into()));
         assert_eq!((&report["incident"], &report["stage"]), (&"minio-a-1122".into(), &"protect".into()));
-        assert_eq!(report["proposal"].is_object(), proposal, "{verb}");
+        assert_eq!(report["proposal"].is_object(), has_proposal, "{command}");
         assert_eq!(report["clusters"][0]["is_refused"], false);
         assert_eq!(report["files"].as_array().unwrap().len(), 4);
     }
 }
 
-/// Asserts that fences are closed and that every row of a table has the columns of its head.
+/// Asserts that code fences are closed and that every table row has as many columns as its header.
 #[track_caller]
 fn assert_well_formed(markdown: &str) {
     let mut fence = None::<String>;
@@ -103,10 +106,10 @@ fn assert_well_formed(markdown: &str) {
 }
 
 #[test]
-fn markdown_holds_together_whatever_is_in_it() {
-    let world = World::gitops();
-    world.replace(
-        CR,
+fn markdown_stays_well_formed_with_fences_and_pipes_in_the_input() {
+    let repo = TestRepo::gitops();
+    repo.replace(
+        MANIFEST,
         "    image: percona/percona-xtrabackup:8.0.35-34.1\n",
         "    image: percona/percona-xtrabackup:8.0.35-34.1\n    \
         annotations:\n      \
@@ -114,21 +117,23 @@ fn markdown_holds_together_whatever_is_in_it() {
         ```` a | b\n        \
         ```\n",
     );
-    world.commit("fences");
+    repo.commit("fences");
+
     let all = ["--all", "--storage", "minio-a", "--to", "minio-b", "--format", "markdown"];
     let reason = "a | b ``` <img> @team\n```\n# heading";
-    let run = world.leeward(&[&["plan", "--reason", reason], &all[..]].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    let run = repo.leeward_details(&[&["plan", "--reason", reason], &all[..]].concat());
+    run.assert_clean_exit();
     assert_well_formed(&run.stdout);
     assert!(run.stdout.contains("\n  reason    a | b ``` <img> @team ``` # heading\n"), "{}", run.stdout);
-    let refused = world.leeward(&[&["plan", "--only-storage"], &all[..]].concat());
+
+    let refused = repo.leeward_details(&[&["plan", "--only-storage"], &all[..]].concat());
     assert_eq!(refused.code, 3);
     assert_well_formed(&refused.stdout);
 }
 
 #[test]
-fn keeps_a_reason_on_one_line_and_out_of_the_structure() {
-    for (number, (reason, kept)) in [
+fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
+    for (number, (reason, expected)) in [
         ("the disk\nof minio-a  is\tfull", "the disk of minio-a is full"),
         ("a\u{1b}[31mred\u{7f}\u{9b} b\u{202e}c", "a [31mred b c"),
         ("${cluster} */ }} {{ x }} \"'", "${cluster} */ }} {{ x }} \"'"),
@@ -139,13 +144,90 @@ fn keeps_a_reason_on_one_line_and_out_of_the_structure() {
     .into_iter()
     .enumerate()
     {
-        let world = World::gitops();
-        let run = world.leeward(&failover(&["--reason", reason]));
+        let repo = TestRepo::gitops();
+        let run = repo.leeward_details(&failover(&["--reason", reason]));
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{number}: {run:?}");
-        assert!(run.stdout.contains(&format!("  reason    {kept}\n")), "{number}: {run:?}");
+        assert!(run.stdout.contains(&format!("  reason    {expected}\n")), "{number}: {run:?}");
+
         let branch = "leeward/minio-a-1122/protect";
-        let incident = world.show(branch, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
-        assert!(incident.contains(&format!("  reason: {}\n", Value::from(kept))), "{number}: {incident}");
-        assert!(world.git(&["log", "-1", "--format=%B", branch]).contains(kept), "{number}");
+        let incident = repo.show(branch, "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml");
+        assert!(incident.contains(&format!("  reason: {}\n", Value::from(expected))), "{number}: {incident}");
+        assert!(repo.git(&["log", "-1", "--format=%B", branch]).contains(expected), "{number}");
     }
+}
+
+#[test]
+fn control_characters_from_the_repository_are_escaped() {
+    let repo = TestRepo::gitops();
+    repo.replace(MANIFEST, "- name: monthly\n", "- name: \"monthly\\u001b[2J\\nproven    forged\"\n");
+    repo.commit("forged");
+    for format in ["text", "markdown", "json"] {
+        let run = repo.leeward_details(&[&["plan"], &FAILOVER[1..], &["--format", format]].concat());
+        let is_control = |c: char| (c.is_control() && c != '\n') || c == '\u{202e}';
+        assert!(!run.stdout.contains(is_control) && !run.stderr.contains(is_control), "{format}: {run:?}");
+        assert!(!run.stdout.lines().any(|line| line.trim_start().starts_with("proven    forged")), "{format}: {run:?}");
+        let escaped = match format {
+            "json" => "u001b[2J",
+            _ => "u{1b}[2J",
+        };
+        assert!(run.stdout.contains(escaped), "{format}: {run:?}");
+    }
+    let run = repo.leeward(&["plan", "--cluster", "a\u{1b}[2J\nerror: b", "--storage", "minio-a", "--to", "minio-b"]);
+    assert!(!run.stderr.contains('\u{1b}') && !run.stderr.contains("\nerror: b"), "{run:?}");
+}
+
+#[test]
+fn next_commands_quote_paths_and_name_the_remote() {
+    let repo = TestRepo::gitops();
+    let next = |run: &Run| run.stdout.lines().last().unwrap().trim_start_matches("Next: ").to_owned();
+    let branch = "leeward/minio-a-1122/protect";
+    let run = repo.leeward(&FAILOVER);
+    assert_eq!(next(&run), format!("git show {branch}"));
+
+    let path_with_space = repo.top().join("a folder");
+    repo.git(&["clone", "-q", "-o", "up", "--branch", "main", ".", path_with_space.to_str().unwrap()]);
+    let args = [&FAILOVER[..], &["--incident", "other", "--repo", path_with_space.to_str().unwrap()]].concat();
+    let run = repo.leeward(&args);
+    assert_eq!(run.code, 0, "{run:?}");
+    assert_eq!(next(&run), format!("git -C '{}' push -u up leeward/other/protect", path_with_space.display()));
+
+    let demo = repo.top().join("the demo");
+    let run = repo.leeward(&["demo", "--dir", demo.to_str().unwrap()]);
+    assert!(run.stdout.contains(&format!("\n  cd '{}'\n", demo.display())), "{run:?}");
+    assert_eq!(run.stdout.matches("the demo").count(), 1, "{run:?}");
+}
+
+#[test]
+fn the_next_command_repeats_a_sanitized_reason() {
+    let repo = TestRepo::gitops();
+    let reason = ["--reason", "the disk\nis full, see https://key:sesame@minio"];
+    let plan = repo.leeward_details(&[&["plan"], &FAILOVER[1..], &reason].concat());
+    let last = plan.stdout.lines().last().unwrap();
+    assert!(last.starts_with("  leeward propose ") && last.contains("--reason 'the disk is full, see "), "{plan:?}");
+    assert!(!plan.stdout.contains("sesame"), "{plan:?}");
+
+    repo.leeward(&[&FAILOVER[..], &reason].concat());
+    let message = repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]);
+    assert!(message.contains("\nthe disk is full, see https://***@minio\n"), "{message}");
+}
+
+#[test]
+fn an_error_about_an_overridden_patch_prints_no_secret() {
+    let repo = TestRepo::gitops();
+    let root = "clusters/prod-a/pxc/kustomization.yaml";
+    let patch = "replacements:\n\
+        - source: {kind: PerconaXtraDBCluster, fieldPath: spec.backup.storages.minio-a}\n  \
+          targets:\n  \
+          - select: {kind: PerconaXtraDBCluster}\n    \
+            fieldPaths: [spec.backup.storages.minio-b-daily.s3]\n    \
+            options: {create: true}\n";
+    repo.append(root, patch);
+    let options = "        nodeSelector:\n          workload: backup\n";
+    let keys = "        containerOptions:\n          env:\n          - name: MY_KEY\n            value: sesame\n";
+    repo.replace(MANIFEST, options, &format!("{options}{keys}"));
+    repo.commit("replaced");
+
+    let run = repo.leeward_details(&[&["plan"], &FAILOVER[1..]].concat());
+    assert_ne!(run.code, 0, "{run:?}");
+    assert!(!run.stdout.contains("sesame") && !run.stderr.contains("sesame"), "{run:?}");
 }

@@ -1,20 +1,20 @@
 //! Bad input: repositories, revisions, and trees that cannot be read.
 
-use crate::support::refusal::{FAILOVER, failover};
-use crate::support::repo::{World, has_program};
+use crate::support::gitops::{FAILOVER, failover};
+use crate::support::repo::TestRepo;
 
 #[test]
 fn refuses_a_folder_outside_any_repository() {
-    let world = World::empty();
-    std::fs::create_dir(world.top().join("elsewhere")).unwrap();
-    let path = world.top().join("elsewhere");
-    world.refuses(
+    let repo = TestRepo::empty();
+    std::fs::create_dir(repo.top().join("elsewhere")).unwrap();
+    let path = repo.top().join("elsewhere");
+    repo.refuses(
         &failover(&["--repo", path.to_str().unwrap()]),
         3,
         "error: failed to open repository `@/elsewhere`\ncaused by: not inside a git repository\nhint: --repo DIR\n",
     );
-    let path = world.top().join("nowhere");
-    world.refuses(
+    let path = repo.top().join("nowhere");
+    repo.refuses(
         &failover(&["--repo", path.to_str().unwrap()]),
         3,
         "error: failed to open repository `@/nowhere`\ncaused by: no such folder\nhint: --repo DIR\n",
@@ -22,14 +22,14 @@ fn refuses_a_folder_outside_any_repository() {
 }
 
 #[test]
-fn refuses_a_revision_that_is_not_there() {
-    let world = World::gitops();
-    world.refuses(
+fn refuses_an_unknown_revision() {
+    let repo = TestRepo::gitops();
+    repo.refuses(
         &failover(&["--base", "nope"]),
         3,
         "error: failed to resolve revision `nope`\ncaused by: no such revision\nhint: --base main\n",
     );
-    world.refuses(
+    repo.refuses(
         &failover(&["--base", "HEAD:leeward.yaml"]),
         3,
         "error: failed to resolve revision `HEAD:leeward.yaml`\ncaused by: it is not a commit\nhint: --base REV\n",
@@ -38,7 +38,7 @@ fn refuses_a_revision_that_is_not_there() {
 
 #[test]
 fn refuses_an_empty_repository() {
-    World::empty().refuses(
+    TestRepo::empty().refuses(
         &FAILOVER,
         3,
         "error: failed to choose the base\ncaused by: branch `main` has no commit yet\nhint: --base REV\n",
@@ -47,20 +47,20 @@ fn refuses_an_empty_repository() {
 
 #[test]
 fn refuses_a_tree_without_a_cluster() {
-    let world = World::empty();
-    world.write("README.md", "nothing to see\n");
-    world.write("app/kustomization.yaml", "resources: [app.yaml]\n");
-    world.write("app/app.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n");
-    world.commit("no cluster");
-    world.refuses(&FAILOVER, 3, "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n");
+    let repo = TestRepo::empty();
+    repo.write("README.md", "nothing to see\n");
+    repo.write("app/kustomization.yaml", "resources: [app.yaml]\n");
+    repo.write("app/app.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n");
+    repo.commit("no cluster");
+    repo.refuses(&FAILOVER, 3, "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n");
 }
 
 #[test]
-fn refuses_an_object_that_is_gone() {
-    let world = World::gitops();
-    let id = world.git(&["rev-parse", "HEAD:base/pxc/cluster.yaml"]);
-    std::fs::remove_file(world.repo().join(".git/objects").join(&id[..2]).join(&id[2..])).unwrap();
-    world.refuses(
+fn reports_a_missing_git_object() {
+    let repo = TestRepo::gitops();
+    let id = repo.rev_parse("HEAD:base/pxc/cluster.yaml");
+    std::fs::remove_file(repo.repo().join(".git/objects").join(&id[..2]).join(&id[2..])).unwrap();
+    repo.refuses(
         &FAILOVER,
         4,
         "error: failed to read `base/pxc/cluster.yaml`: object \
@@ -69,15 +69,16 @@ fn refuses_an_object_that_is_gone() {
 }
 
 #[test]
-fn needs_a_program_for_what_it_does_not_build_itself() {
-    let world = World::gitops();
-    let nowhere = ["env", "PATH=/nonexistent"];
-    assert_eq!(world.run(&nowhere, &FAILOVER, &[]).code, 0);
+fn needs_kustomize_only_for_features_that_the_built_in_builder_lacks() {
+    let repo = TestRepo::gitops();
+    let without_programs = ["env", "PATH=/nonexistent"];
+    repo.run(&without_programs, &FAILOVER, &[]).success();
+
     let kustomization = "clusters/prod-a/pxc/kustomization.yaml";
-    world.write(kustomization, &(world.read(kustomization) + "validators:\n- check.yaml\n"));
-    world.commit("chart");
-    world.refuses_through(
-        &nowhere,
+    repo.append(kustomization, "validators:\n- check.yaml\n");
+    repo.commit("chart");
+    repo.refuses_through(
+        &without_programs,
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
@@ -89,10 +90,10 @@ fn needs_a_program_for_what_it_does_not_build_itself() {
 
 #[test]
 fn refuses_a_root_that_does_not_build() {
-    let world = World::gitops();
-    world.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "../../../base/pxc\n  - missing.yaml");
-    world.commit("missing");
-    world.refuses(
+    let repo = TestRepo::gitops();
+    repo.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "../../../base/pxc\n  - missing.yaml");
+    repo.commit("missing");
+    repo.refuses(
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
@@ -103,40 +104,38 @@ fn refuses_a_root_that_does_not_build() {
 
 #[test]
 fn refuses_a_patch_that_does_not_apply() {
-    let world = World::gitops();
-    world.replace(
+    let repo = TestRepo::gitops();
+    repo.replace(
         "clusters/prod-b/pxc/kustomization.yaml",
         "/spec/backup/storages/archive/s3/bucket",
         "/spec/backup/nowhere/at/all",
     );
-    world.commit("nowhere");
-    world.refuses(
+    repo.commit("nowhere");
+    repo.refuses(
         &["plan", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "minio-b"],
         3,
         "error: cluster `pxc-b/cluster1` cannot be read: failed to build `clusters/prod-b/pxc`: \
             `clusters/prod-b/pxc/kustomization.yaml` is invalid: a JSON patch names the \
             missing path `/spec/backup/nowhere/at/all`\n",
     );
-    // A root that nobody asked for is left out.
-    let run = world.leeward(&FAILOVER);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    // A broken root that is not selected only causes a warning.
+    let run = repo.leeward(&FAILOVER);
+    run.assert_clean_exit();
     assert!(run.stdout.contains("warning   root-unbuildable: `clusters/prod-b/pxc` is left out"), "{run:?}");
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_a_remote_base() {
-    // What the built-in builder does not read goes to the program, which is where this is said.
-    if !has_program("refuses_a_remote_base") {
-        return;
-    }
-    let world = World::gitops();
-    world.replace(
+    // The built-in builder does not support remote bases. The error comes from the fallback to the program.
+    let repo = TestRepo::gitops();
+    repo.replace(
         "clusters/prod-a/pxc/kustomization.yaml",
         "../../../base/pxc",
         "../../../base/pxc\n  - https://github.com/example/base//pxc?ref=v1",
     );
-    world.commit("remote");
-    world.refuses(
+    repo.commit("remote");
+    repo.refuses(
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: remote base `https://github.com/example/base//pxc?ref=v1` in `clusters/prod-a/pxc/kustomization.yaml` cannot be built: leeward does not download bases\nhint: vendor the base into the repository as a folder\n",
@@ -144,15 +143,15 @@ fn refuses_a_remote_base() {
 }
 
 #[test]
-fn refuses_to_leave_the_tree() {
-    let world = World::gitops();
-    world.replace(
+fn refuses_a_resource_outside_the_repository() {
+    let repo = TestRepo::gitops();
+    repo.replace(
         "clusters/prod-a/pxc/kustomization.yaml",
         "../../../base/pxc",
         "../../../base/pxc\n  - ../../../../outside",
     );
-    world.commit("outside");
-    world.refuses(
+    repo.commit("outside");
+    repo.refuses(
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
@@ -162,22 +161,24 @@ fn refuses_to_leave_the_tree() {
 }
 
 #[test]
-fn follows_a_linked_kustomization_inside_the_tree_alone() {
-    let world = World::gitops();
-    let file = world.repo().join("clusters/prod-a/pxc/kustomization.yaml");
-    std::fs::rename(&file, world.repo().join("shared.yaml")).unwrap();
+fn follows_a_symlinked_kustomization_only_inside_the_repository() {
+    let repo = TestRepo::gitops();
+    let file = repo.repo().join("clusters/prod-a/pxc/kustomization.yaml");
+    std::fs::rename(&file, repo.repo().join("shared.yaml")).unwrap();
     std::os::unix::fs::symlink("../../../shared.yaml", &file).unwrap();
-    world.commit("link");
-    let run = world.leeward(&FAILOVER);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    repo.commit("link");
+
+    let run = repo.leeward(&FAILOVER);
+    run.assert_clean_exit();
     let branch = "leeward/minio-a-1122/protect";
-    let shared = world.show(branch, "shared.yaml");
+    let shared = repo.show(branch, "shared.yaml");
     assert!(shared.contains("recovery/minio-a-1122"), "{shared}");
-    assert!(world.git(&["ls-tree", branch, "clusters/prod-a/pxc/kustomization.yaml"]).starts_with("120000"));
+    assert!(repo.git(&["ls-tree", branch, "clusters/prod-a/pxc/kustomization.yaml"]).starts_with("120000"));
+
     std::fs::remove_file(&file).unwrap();
     std::os::unix::fs::symlink("../../../../outside.yaml", &file).unwrap();
-    world.commit("link out");
-    world.refuses(
+    repo.commit("link out");
+    repo.refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \

@@ -1,19 +1,19 @@
-//! Bad input: storages and targets, named and inline. A key in an endpoint is never printed.
+//! Bad input: unknown storages and targets, and invalid inline targets. Errors never print a password from an endpoint.
 
-use crate::support::repo::World;
+use crate::support::repo::TestRepo;
 
 #[test]
-fn refuses_storages_and_targets_that_are_not_there() {
-    let world = World::gitops();
-    let of = |more: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], more].concat();
-    world.refuses(
-        &of(&["--to", "minio-b"]),
+fn refuses_unknown_storages_and_targets() {
+    let repo = TestRepo::gitops();
+    let plan_with = |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], flags].concat();
+    repo.refuses(
+        &plan_with(&["--to", "minio-b"]),
         2,
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
         hint: leeward plan --to minio-b --cluster pxc-a/cluster1 --storage minio-a\n",
     );
-    // A guard refuses with a report: what is wrong with one cluster does not hide the others.
-    for (more, stderr) in [
+    // These errors concern one cluster, so leeward still prints the report, which may cover others.
+    for (flags, stderr) in [
         (
             ["--storage", "nowhere", "--to", "minio-b"],
             "error: the recovery of `pxc-a/cluster1` is refused: storage-missing: the cluster has no storage `nowhere`, only `archive`, `minio-a`, `minio-a-binlogs`\nhint: --storage NAME\n",
@@ -27,7 +27,7 @@ fn refuses_storages_and_targets_that_are_not_there() {
             "error: the recovery of `pxc-a/cluster1` is refused: target-is-failed-place: target `minio-a` is on `minio.a.example:9000`, the failed endpoint\nhint: choose a target on another endpoint\n",
         ),
     ] {
-        let run = world.leeward(&of(&more));
+        let run = repo.leeward(&plan_with(&flags));
         assert_eq!((run.stderr.as_str(), run.code), (stderr, 3));
         assert!(
             run.stdout.starts_with("Refused, nothing was changed: move the backups of pxc-a/cluster1 from"),
@@ -36,8 +36,8 @@ fn refuses_storages_and_targets_that_are_not_there() {
     }
 }
 
-/// Inline targets as endpoint, bucket and prefix, and what is said of them.
-const INLINE: [(&str, &str, &str, &str); 10] = [
+/// Rows of endpoint, bucket, prefix and the expected stderr.
+const INVALID_TARGETS: [(&str, &str, &str, &str); 10] = [
     (
         "minio.c:9000",
         "dr",
@@ -108,48 +108,50 @@ const INLINE: [(&str, &str, &str, &str); 10] = [
 ];
 
 #[test]
-fn refuses_inline_targets_that_would_hurt_later() {
-    let world = World::gitops();
-    for (endpoint, bucket, prefix, text) in INLINE {
+fn refuses_invalid_endpoints_buckets_and_prefixes() {
+    let repo = TestRepo::gitops();
+    for (endpoint, bucket, prefix, stderr) in INVALID_TARGETS {
         let inline = ["--endpoint", endpoint, "--bucket", bucket, "--prefix", prefix, "--credentials-secret", "keys"];
         let args = [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"][..], &inline].concat();
-        world.refuses(&args, 3, text);
-        let run = world.leeward(&args);
+        repo.refuses(&args, 3, stderr);
+        let run = repo.leeward_details(&args);
         assert!(!(run.stdout + &run.stderr).contains("sesame"));
     }
 }
 
 #[test]
-fn refuses_other_inline_names() {
-    let world = World::gitops();
-    let of = |more: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], more].concat();
-    let s3 = |more: &[&'static str]| of(&[&["--endpoint", "https://c", "--bucket", "dr"], more].concat());
-    world.refuses(
-        &s3(&["--credentials-secret", "Keys!"]),
+fn refuses_invalid_secrets_names_regions_and_sizes() {
+    let repo = TestRepo::gitops();
+    let plan_with =
+        |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], flags].concat();
+    let plan_s3_with =
+        |flags: &[&'static str]| plan_with(&[&["--endpoint", "https://c", "--bucket", "dr"], flags].concat());
+    repo.refuses(
+        &plan_s3_with(&["--credentials-secret", "Keys!"]),
         3,
         "error: target `secondary`: Secret `Keys!` is not a name Kubernetes accepts\n\
         hint: --credentials-secret NAME\n",
     );
-    world.refuses(
-        &s3(&["--credentials-secret", "keys", "--ca-secret", "ca"]),
+    repo.refuses(
+        &plan_s3_with(&["--credentials-secret", "keys", "--ca-secret", "ca"]),
         3,
         "error: CA Secret `ca` is not `NAME/KEY`\n\
         hint: --ca-secret NAME/ca.crt\n",
     );
-    world.refuses(
-        &s3(&["--credentials-secret", "keys", "--to", "Minio_C"]),
+    repo.refuses(
+        &plan_s3_with(&["--credentials-secret", "keys", "--to", "Minio_C"]),
         3,
         "error: target `Minio_C`: name `Minio_C` is not a DNS label (lower case letters, digits, \
         inner hyphens)\n",
     );
-    world.refuses(
-        &s3(&["--credentials-secret", "keys", "--region", "us east"]),
+    repo.refuses(
+        &plan_s3_with(&["--credentials-secret", "keys", "--region", "us east"]),
         3,
         "error: target `secondary`: region `us east` is not a region name\n\
         hint: --region us-east-1\n",
     );
-    world.refuses(
-        &of(&["--size", "lots"]),
+    repo.refuses(
+        &plan_with(&["--size", "lots"]),
         3,
         "error: target `buffer`: size `lots` is not a quantity like `500Gi`\n\
         hint: --size 500Gi\n",
@@ -158,29 +160,30 @@ fn refuses_other_inline_names() {
 
 #[test]
 fn refuses_flags_that_do_not_fit_the_target() {
-    let world = World::gitops();
-    let of = |more: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], more].concat();
-    world.refuses(
-        &of(&["--to", "minio-b", "--credentials-secret", "keys"]),
+    let repo = TestRepo::gitops();
+    let plan_with =
+        |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], flags].concat();
+    repo.refuses(
+        &plan_with(&["--to", "minio-b", "--credentials-secret", "keys"]),
         2,
         "error: failed to plan for `pxc-a/cluster1`\n\
         caused by: `--credentials-secret` needs `--endpoint`, or a rotation\n\
         hint: --action rotate\n",
     );
-    world.refuses(
-        &of(&["--to", "minio-b", "--action", "buffer"]),
+    repo.refuses(
+        &plan_with(&["--to", "minio-b", "--action", "buffer"]),
         2,
         "error: failed to plan for `pxc-a/cluster1`\n\
         caused by: target `minio-b` cannot be used for a buffer\n\
         hint: leave out --action\n",
     );
-    world.refuses(
-        &of(&["--to", "minio-b", "--operator-version", "latest"]),
+    repo.refuses(
+        &plan_with(&["--to", "minio-b", "--operator-version", "latest"]),
         3,
         "error: operator version `latest` is not like `1.19.0`\n",
     );
-    world.refuses(
-        &of(&["--to", "minio-b", "--operator-version", "1.9.0"]),
+    repo.refuses(
+        &plan_with(&["--to", "minio-b", "--operator-version", "1.9.0"]),
         3,
         "error: failed to plan for `pxc-a/cluster1`\ncaused by: operator 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: --operator-version 1.19.0\n",
     );

@@ -1,32 +1,34 @@
-//! Bad input: YAML that is broken, says something twice, or grows without bound.
+//! Bad input: YAML with syntax errors, duplicate keys or unknown fields, and YAML that exhausts memory.
 
-use crate::support::refusal::{FAILOVER, failover};
-use crate::support::repo::World;
+use crate::support::gitops::{FAILOVER, failover};
+use crate::support::repo::TestRepo;
 
 /// A kustomization of the cluster that the tests recover.
 const KUSTOMIZATION: &str = "clusters/prod-a/pxc/kustomization.yaml";
-/// The CR.
-const CR: &str = "base/pxc/cluster.yaml";
+/// The manifest that both clusters share.
+const MANIFEST: &str = "base/pxc/cluster.yaml";
+/// A wrapper command that allows 1 GiB of memory and 20 seconds of CPU time.
+const LIMITS: [&str; 4] = ["sh", "-c", "ulimit -v 1048576; ulimit -t 20; exec \"$@\"", "sh"];
 
-/// The example repository with one file written again.
-fn with(path: &str, text: &str) -> World {
-    let world = World::gitops();
-    world.write(path, text);
-    world.commit("bad");
-    world
+/// Returns the example repository with one file replaced or added.
+fn repo_with_file(path: &str, text: &str) -> TestRepo {
+    let repo = TestRepo::gitops();
+    repo.write(path, text);
+    repo.commit("bad");
+    repo
 }
 
-/// The example repository with one file longer.
-fn longer(path: &str, more: &str) -> World {
-    let world = World::gitops();
-    world.write(path, &(world.read(path) + more));
-    world.commit("bad");
-    world
+/// Returns the example repository with text appended to one file.
+fn repo_with_appended(path: &str, suffix: &str) -> TestRepo {
+    let repo = TestRepo::gitops();
+    repo.append(path, suffix);
+    repo.commit("bad");
+    repo
 }
 
 #[test]
 fn refuses_a_broken_kustomization() {
-    with(KUSTOMIZATION, "resources: [../../../base/pxc\n").refuses(
+    repo_with_file(KUSTOMIZATION, "resources: [../../../base/pxc\n").refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
@@ -34,7 +36,7 @@ fn refuses_a_broken_kustomization() {
         expected ',' or ']' at line 2 column 1, while parsing a flow sequence at line 1 column 12\n\
         hint: --cluster clusters/prod-b/pxc:pxc-b/cluster1\n",
     );
-    with(KUSTOMIZATION, "- a list\n").refuses(
+    repo_with_file(KUSTOMIZATION, "- a list\n").refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
@@ -42,7 +44,7 @@ fn refuses_a_broken_kustomization() {
         a mapping of fields\n\
         hint: --cluster clusters/prod-b/pxc:pxc-b/cluster1\n",
     );
-    longer(KUSTOMIZATION, "namespace: twice\n").refuses(
+    repo_with_appended(KUSTOMIZATION, "namespace: twice\n").refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
@@ -54,7 +56,7 @@ fn refuses_a_broken_kustomization() {
 
 #[test]
 fn refuses_a_broken_cluster() {
-    for (more, why) in [
+    for (suffix, cause) in [
         ("  more: {\n", "did not find expected node content at line 76 column 1, while parsing a flow node"),
         ("  pxc: {}\n", "spec: duplicate entry with key \"pxc\" at line 7 column 3"),
         (
@@ -62,23 +64,23 @@ fn refuses_a_broken_cluster() {
             "spec.backup.pitr: duplicate entry with key \"storageName\" at line 71 column 7",
         ),
     ] {
-        longer(CR, more).refuses(&FAILOVER, 3, &no_root_reads_the_cluster(why));
+        repo_with_appended(MANIFEST, suffix).refuses(&FAILOVER, 3, &unreadable_manifest_error(cause));
     }
 }
 
-/// What is said if no root can be read because of the manifest that both include.
-fn no_root_reads_the_cluster(why: &str) -> String {
-    let left_out = |root: &str| format!("; `clusters/{root}/pxc` is left out: `{CR}` cannot be read: {why}");
+/// Returns the expected stderr if the manifest that both roots include cannot be parsed.
+fn unreadable_manifest_error(cause: &str) -> String {
+    let left_out = |root: &str| format!("; `clusters/{root}/pxc` is left out: `{MANIFEST}` cannot be read: {cause}");
     let roots = left_out("prod-a") + &left_out("prod-b");
     format!("error: no `PerconaXtraDBCluster` in any root of the base{roots}\nhint: --base REV\n")
 }
 
 #[test]
-fn refuses_a_backup_block_of_another_shape() {
-    let world = World::gitops();
-    world.replace(CR, "      enabled: true", "      enabled: sometimes");
-    world.commit("bad");
-    world.refuses(
+fn refuses_a_backup_field_of_the_wrong_type() {
+    let repo = TestRepo::gitops();
+    repo.replace(MANIFEST, "      enabled: true", "      enabled: sometimes");
+    repo.commit("bad");
+    repo.refuses(
         &FAILOVER,
         3,
         "error: failed to read the clusters of main\n\
@@ -89,14 +91,14 @@ fn refuses_a_backup_block_of_another_shape() {
 
 #[test]
 fn refuses_a_broken_config() {
-    with("leeward.yaml", "version: 1\ntargets: [\n").refuses(
+    repo_with_file("leeward.yaml", "version: 1\ntargets: [\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
     );
-    longer("leeward.yaml", "    endpont: https://c\n").refuses(
+    repo_with_appended("leeward.yaml", "    endpont: https://c\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
@@ -105,13 +107,13 @@ fn refuses_a_broken_config() {
         `size`, `accessModes`, `quota` at line 15 column 5\n\
         hint: endpoint: …\n",
     );
-    longer("leeward.yaml", "    quota: 4Ti\n").refuses(
+    repo_with_appended("leeward.yaml", "    quota: 4Ti\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.nas: duplicate entry with key \"quota\" at line 10 column 5\n",
     );
-    longer("leeward.yaml", "cluster: {}\n").refuses(
+    repo_with_appended("leeward.yaml", "cluster: {}\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
@@ -122,35 +124,35 @@ fn refuses_a_broken_config() {
 }
 
 #[test]
-fn refuses_a_config_that_says_too_little_or_what_it_may_not() {
-    with("leeward.yaml", "version: 2\n").refuses(
+fn refuses_a_config_with_missing_or_invalid_values() {
+    repo_with_file("leeward.yaml", "version: 2\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: leeward.yaml has the unknown version `2`\nhint: version: 1\n",
     );
-    with("leeward.yaml", "").refuses(
+    repo_with_file("leeward.yaml", "").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: missing field `version`\nhint: version: 1\n",
     );
-    with("leeward.yaml", "version: 1\ntargets: {minio-b: {type: ftp}}\n").refuses(
+    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: ftp}}\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.minio-b.type: unknown variant `ftp`, expected `s3` or `filesystem` at \
         line 2 column 27\n",
     );
-    with("leeward.yaml", "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n").refuses(
+    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: target `minio-b`: field `endpoint` is missing\n\
         hint: endpoint: …\n",
     );
-    let key = "version: 1\n\
+    let with_password = "version: 1\n\
         targets: {minio-b: {type: s3, endpoint: 'https://key:sesame@b', bucket: dr, \
         credentialsSecret: k}}\n";
-    with("leeward.yaml", key).refuses(
+    repo_with_file("leeward.yaml", with_password).refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: target `minio-b`: endpoint `https://***@b` contains a user or password, which would be committed\nhint: endpoint: https://minio.b.example:9000\n",
@@ -159,19 +161,19 @@ fn refuses_a_config_that_says_too_little_or_what_it_may_not() {
 
 #[test]
 fn refuses_a_config_file_that_cannot_be_read() {
-    let world = World::gitops();
-    world.refuses(
+    let repo = TestRepo::gitops();
+    repo.refuses(
         &failover(&["--config", "/nonexistent.yaml"]),
         3,
         "error: failed to read config `/nonexistent.yaml`\ncaused by: no such file\nhint: --config FILE\n",
     );
-    world.refuses(
+    repo.refuses(
         &failover(&["--config", "clusters"]),
         3,
         "error: failed to read config `clusters`\ncaused by: it is a folder\nhint: --config FILE\n",
     );
-    std::fs::write(world.repo().join("latin.yaml"), b"version: 1 # \xe9\n").unwrap();
-    world.refuses(
+    std::fs::write(repo.repo().join("latin.yaml"), b"version: 1 # \xe9\n").unwrap();
+    repo.refuses(
         &failover(&["--config", "latin.yaml"]),
         3,
         "error: failed to read config `latin.yaml`\ncaused by: it is not UTF-8 text\nhint: --config FILE\n",
@@ -181,19 +183,19 @@ fn refuses_a_config_file_that_cannot_be_read() {
 #[test]
 fn refuses_a_broken_incident() {
     let path = "clusters/prod-a/pxc/recovery/old/incident.yaml";
-    with(path, "apiVersion: leeward/v1\nkind: [\n").refuses(
+    repo_with_file(path, "apiVersion: leeward/v1\nkind: [\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
     );
-    with(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\n").refuses(
+    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\ncaused by: missing field `stage`\n",
     );
-    with(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\ncolour: red\n").refuses(
+    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\ncolour: red\n").refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
@@ -203,64 +205,43 @@ fn refuses_a_broken_incident() {
     );
 }
 
-/// Aliases of a wide list: small to write, four million nodes to read.
-fn wide() -> String {
+/// Returns 2,000 aliases of a list with 2,000 items, which expand to four million nodes.
+fn wide_alias_bomb() -> String {
     let list = vec!["x"; 2_000].join(", ");
     let uses = vec!["*a"; 2_000].join(", ");
     format!("a: &a [{list}]\nb: [{uses}]\n")
 }
 
-/// Aliases of aliases: nine to the power of twelve nodes.
-fn deep() -> String {
+/// Returns nested aliases that expand to 9^12 nodes.
+fn deep_alias_bomb() -> String {
     let level = |n: usize| format!("a{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); 9].join(", "));
     std::iter::once("a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned()).chain((1..12).map(level)).collect()
 }
 
-/// Files as path, first lines, and what is said when a wide or a deep bomb follows.
-const BOMBED: [(&str, &str, [&str; 2]); 2] = [
-    (
-        "leeward.yaml",
-        "version: 1\n",
-        [
-            "error: failed to read config `leeward.yaml`\n\
-                    caused by: line 3: aliases make it grow by more than 1 MiB\n\
-                    hint: write out the alias in line 3\n",
-            "error: failed to read config `leeward.yaml`\n\
-                    caused by: line 7: aliases make it grow by more than 1 MiB\n\
-                    hint: write out the alias in line 7\n",
-        ],
-    ),
-    (
-        "clusters/prod-a/pxc/recovery/old/incident.yaml",
-        "apiVersion: leeward/v1\n",
-        [
-            "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
-                    caused by: line 3: aliases make it grow by more than 1 MiB\n\
-                    hint: write out the alias in line 3\n",
-            "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
-                    caused by: line 7: aliases make it grow by more than 1 MiB\n\
-                    hint: write out the alias in line 7\n",
-        ],
-    ),
-];
-
 #[test]
-fn refuses_bombs_in_little_memory_and_time() {
-    let limits = ["sh", "-c", "ulimit -v 1048576; ulimit -t 20; exec \"$@\"", "sh"];
-    for (path, start, text) in BOMBED {
-        for (bomb, text) in [wide(), deep()].into_iter().zip(text) {
-            with(path, &(start.to_owned() + &bomb)).refuses_through(&limits, &FAILOVER, 3, text);
+fn refuses_alias_bombs_within_memory_and_time_limits() {
+    for (path, header, context) in [
+        ("leeward.yaml", "version: 1\n", "failed to read config"),
+        ("clusters/prod-a/pxc/recovery/old/incident.yaml", "apiVersion: leeward/v1\n", "failed to read"),
+    ] {
+        for (bomb, line) in [(wide_alias_bomb(), 3), (deep_alias_bomb(), 7)] {
+            let stderr = format!(
+                "error: {context} `{path}`\n\
+                 caused by: line {line}: aliases make it grow by more than 1 MiB\n\
+                 hint: write out the alias in line {line}\n"
+            );
+            repo_with_file(path, &format!("{header}{bomb}")).refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
         }
     }
-    let kinds = [
+    let manifests = [
         (KUSTOMIZATION, "resources: [../../../base/pxc]\n"),
-        (CR, "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n"),
+        (MANIFEST, "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n"),
     ];
-    for (path, start) in kinds {
-        for bomb in [wide(), deep()] {
-            let run = with(path, &(start.to_owned() + &bomb)).run(&limits, &FAILOVER, &[]);
-            let said = format!("`{path}` cannot be read: line ");
-            assert!(run.code == 3 && run.stderr.contains(&said), "{run:?}");
+    for (path, header) in manifests {
+        for bomb in [wide_alias_bomb(), deep_alias_bomb()] {
+            let run = repo_with_file(path, &(header.to_owned() + &bomb)).run(&LIMITS, &FAILOVER, &[]);
+            let expected = format!("`{path}` cannot be read: line ");
+            assert!(run.code == 3 && run.stderr.contains(&expected), "{run:?}");
             assert!(run.stderr.contains("aliases make it grow by more than 1 MiB"), "{run:?}");
         }
     }
@@ -268,23 +249,22 @@ fn refuses_bombs_in_little_memory_and_time() {
 
 #[test]
 fn refuses_files_that_are_too_large_or_too_deep() {
-    let limits = ["sh", "-c", "ulimit -v 1048576; ulimit -t 20; exec \"$@\"", "sh"];
     let large = format!("version: 1\n# {}\n", "x".repeat(1 << 20));
-    with("leeward.yaml", &large).refuses_through(
-        &limits,
+    repo_with_file("leeward.yaml", &large).refuses_through(
+        &LIMITS,
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: 1025 KiB exceed the limit of 1024 KiB\n",
     );
     let deep = format!("version: 1\ntargets: {}\n", "[".repeat(100_000));
-    with("leeward.yaml", &deep).refuses_through(
-        &limits,
+    repo_with_file("leeward.yaml", &deep).refuses_through(
+        &LIMITS,
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: line 2: recursion limit exceeded\n",
     );
-    World::gitops().refuses_through(
-        &limits,
+    TestRepo::gitops().refuses_through(
+        &LIMITS,
         &failover(&["--config", "/dev/zero"]),
         3,
         "error: failed to read config `/dev/zero`\ncaused by: it has more than 1 MiB\nhint: --config FILE\n",
@@ -292,17 +272,17 @@ fn refuses_files_that_are_too_large_or_too_deep() {
 }
 
 #[test]
-fn refuses_to_edit_lists_that_are_not_one_item_a_line() {
+fn a_flow_style_components_list_falls_back_to_a_patch() {
     let component = "kind: Component\napiVersion: kustomize.config.k8s.io/v1alpha1\ncommonAnnotations: {team: dba}\n";
-    let world = longer(KUSTOMIZATION, "components: [../../../extra]\n");
-    world.write("extra/kustomization.yaml", component);
-    world.commit("extra");
-    world.refuses(
+    let repo = repo_with_appended(KUSTOMIZATION, "components: [../../../extra]\n");
+    repo.write("extra/kustomization.yaml", component);
+    repo.commit("extra");
+    repo.refuses(
         &failover(&["--activation", "component"]),
         3,
         "error: cannot add a line to `components` without changing the rest of the file\nhint: --activation auto\n",
     );
-    let run = world.leeward(&FAILOVER);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    let run = repo.leeward_details(&FAILOVER);
+    run.assert_clean_exit();
     assert!(run.stdout.contains("active by the patch at the end of the root's `patches`"), "{run:?}");
 }

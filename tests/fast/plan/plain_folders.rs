@@ -1,11 +1,12 @@
-//! Folders without a kustomization: what gets listed, what is refused, and when the created kustomization is removed.
+//! Folders of plain manifests. `--create-kustomization` adds a kustomization that must deploy exactly the same objects,
+//! and cleanup removes it again if that is safe.
 
 use std::os::unix::fs::symlink;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::static_api as api;
-use crate::support::repo::{Run, World};
+use crate::support::kube_api::{pxc_path, serve_json};
+use crate::support::repo::{Run, TestRepo};
 
 const PROTECT: &str = "propose --incident out --storage old --to new --create-kustomization";
 const CLEANUP: &str = "propose --incident out --stage cleanup";
@@ -40,6 +41,7 @@ spec:
       storageName: old
 ";
 
+// Manifests of the controller that deploys the folder `SITE`. An unknown controller has none in the repository.
 const UNKNOWN: &str = "";
 const FLUX: &str = "apiVersion: kustomize.toolkit.fluxcd.io/v1
 kind: Kustomization
@@ -57,38 +59,38 @@ fn config_map(name: &str) -> String {
 }
 
 /// Creates the plain folders `eu` and `us`, whose clusters have the same name.
-fn create_sites(controller: &str) -> World {
-    let world = World::empty();
-    world.write("leeward.yaml", CONFIG);
+fn create_sites(controller: &str) -> TestRepo {
+    let repo = TestRepo::empty();
+    repo.write("leeward.yaml", CONFIG);
     for site in ["eu", "us"] {
-        world.write(&format!("{site}/db.yaml"), &CLUSTER.replace("SITE", site));
-        world.write(&format!("{site}/operator.yml"), &config_map("operator"));
-        world.write(&format!("deploy/{site}.yaml"), &controller.replace("SITE", site));
+        repo.write(&format!("{site}/db.yaml"), &CLUSTER.replace("SITE", site));
+        repo.write(&format!("{site}/operator.yml"), &config_map("operator"));
+        repo.write(&format!("deploy/{site}.yaml"), &controller.replace("SITE", site));
     }
-    world.commit("Add two sites");
-    world
+    repo.commit("Add two sites");
+    repo
 }
 
-fn commit_file(world: &World, path: &str, text: &str) {
-    world.write(path, text);
-    world.commit("Change a file");
+fn commit_file(repo: &TestRepo, path: &str, text: &str) {
+    repo.write(path, text);
+    repo.commit("Change a file");
 }
 
-fn run(world: &World, command: &str) -> Run {
-    world.leeward(&command.split(' ').collect::<Vec<_>>())
+fn run(repo: &TestRepo, command: &str) -> Run {
+    repo.leeward(&command.split(' ').collect::<Vec<_>>())
 }
 
 #[track_caller]
-fn run_json(world: &World, command: &str) -> Value {
-    let run = run(world, &format!("{command} --format json"));
+fn run_json(repo: &TestRepo, command: &str) -> Value {
+    let run = run(repo, &format!("{command} --format json"));
     assert_eq!(run.code, 0, "{run:?}");
-    serde_json::from_str(&run.stdout).unwrap()
+    run.json()
 }
 
 #[track_caller]
-fn propose_and_merge(world: &World, command: &str) -> Value {
-    let report = run_json(world, command);
-    world.git(&["merge", "-q", "--no-ff", "--no-edit", report["proposal"]["branch"].as_str().unwrap()]);
+fn propose_and_merge(repo: &TestRepo, command: &str) -> Value {
+    let report = run_json(repo, command);
+    repo.git(&["merge", "-q", "--no-ff", "--no-edit", report["proposal"]["branch"].as_str().unwrap()]);
     report
 }
 
@@ -101,23 +103,23 @@ fn assert_finding(report: &Value, id: &str, text: &str) {
     assert!(find_finding(report, id).is_some_and(|finding| finding.to_string().contains(text)), "{text}: {report:#}");
 }
 
-fn read_resources(world: &World) -> Value {
-    serde_yaml::from_str::<Value>(&world.read(CREATED)).unwrap()["resources"].take()
+fn read_resources(repo: &TestRepo) -> Value {
+    serde_yaml::from_str::<Value>(&repo.read(CREATED)).unwrap()["resources"].take()
 }
 
 /// Asserts that `eu` is refused when it is named, and that it is reported and does not block `us` otherwise.
 #[track_caller]
-fn assert_refused(world: &World, reason: &str) {
-    let before = world.snapshot();
-    let named = run(world, &format!("{PROTECT} --cluster eu:shop/db"));
+fn assert_refused(repo: &TestRepo, reason: &str) {
+    let before = repo.snapshot();
+    let selected = run(repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert!(
-        named.code == 3 && named.stderr.contains(reason) && named.stderr.contains("\nhint: "),
-        "{reason}: {named:?}"
+        selected.code == 3 && selected.stderr.contains(reason) && selected.stderr.contains("\nhint: "),
+        "{reason}: {selected:?}"
     );
-    assert!(world.snapshot() == before);
+    assert!(repo.snapshot() == before);
 
-    assert_finding(&run_json(world, PROTECT), "cluster-left-out", reason);
-    assert_eq!(world.git(&["diff", "main", "leeward/out/protect", "--", "eu"]), "");
+    assert_finding(&run_json(repo, PROTECT), "cluster-left-out", reason);
+    assert_eq!(repo.git(&["diff", "main", "leeward/out/protect", "--", "eu"]), "");
 }
 
 #[test]
@@ -145,55 +147,55 @@ fn refuses_folders_that_a_kustomization_might_change() {
         (FLUX, "eu/.sourceignore", "*.yml\n", "`eu/operator.yml` matches an ignore rule"),
         (FLUX, "deploy/source.yaml", source, "`eu/operator.yml` matches an ignore rule"),
     ] {
-        let world = create_sites(controller);
-        commit_file(&world, path, text);
-        assert_refused(&world, reason);
+        let repo = create_sites(controller);
+        commit_file(&repo, path, text);
+        assert_refused(&repo, reason);
     }
 }
 
 #[test]
 fn refuses_links_to_files_outside_the_folder() {
     for (controller, reason) in [(UNKNOWN, "symbolic link"), (FLUX, "symbolic link"), (ARGO, "a file outside `eu`")] {
-        let world = create_sites(controller);
-        symlink("../shared/extra.yaml", world.repo().join("eu/extra.yaml")).unwrap();
-        commit_file(&world, "shared/extra.yaml", &config_map("extra"));
-        assert_refused(&world, reason);
+        let repo = create_sites(controller);
+        symlink("../shared/extra.yaml", repo.repo().join("eu/extra.yaml")).unwrap();
+        commit_file(&repo, "shared/extra.yaml", &config_map("extra"));
+        assert_refused(&repo, reason);
     }
 }
 
 #[test]
 fn refuses_a_folder_that_two_controllers_read_differently() {
-    let world = create_sites(FLUX);
-    world.write("deploy/second.yaml", &ARGO.replace("SITE", "eu"));
-    commit_file(&world, "eu/extra.json", JSON_MANIFEST);
-    assert_refused(&world, "only some of them apply `eu/extra.json`");
+    let repo = create_sites(FLUX);
+    repo.write("deploy/second.yaml", &ARGO.replace("SITE", "eu"));
+    commit_file(&repo, "eu/extra.json", JSON_MANIFEST);
+    assert_refused(&repo, "only some of them apply `eu/extra.json`");
 }
 
 #[test]
 fn kustomization_from_the_hint_settles_a_refusal_and_survives_cleanup() {
-    let world = create_sites(UNKNOWN);
-    commit_file(&world, "eu/more/extra.yaml", &config_map("extra"));
+    let repo = create_sites(UNKNOWN);
+    commit_file(&repo, "eu/more/extra.yaml", &config_map("extra"));
     let command = format!("{PROTECT} --cluster eu:shop/db");
 
-    let refusal = run(&world, &command).stderr;
-    commit_file(&world, CREATED, &format!("{}\n", refusal.rsplit('`').nth(1).unwrap()));
-    propose_and_merge(&world, &command);
-    propose_and_merge(&world, CLEANUP);
+    let refusal = run(&repo, &command).stderr;
+    commit_file(&repo, CREATED, &format!("{}\n", refusal.rsplit('`').nth(1).unwrap()));
+    propose_and_merge(&repo, &command);
+    propose_and_merge(&repo, CLEANUP);
 
-    assert_eq!(read_resources(&world), json!(["db.yaml", "operator.yml", "more/extra.yaml"]));
+    assert_eq!(read_resources(&repo), json!(["db.yaml", "operator.yml", "more/extra.yaml"]));
 }
 
 #[test]
 fn incident_in_one_folder_does_not_hide_the_other() {
-    let world = create_sites(UNKNOWN);
-    let first = propose_and_merge(&world, &format!("{PROTECT} --cluster eu:shop/db"));
+    let repo = create_sites(UNKNOWN);
+    let first = propose_and_merge(&repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert_finding(&first, "controller-assumed", "`eu`");
 
-    let second = propose_and_merge(&world, &format!("{PROTECT} --all"));
+    let second = propose_and_merge(&repo, &format!("{PROTECT} --all"));
     assert_finding(&second, "kustomization-created", "`us`");
 
-    propose_and_merge(&world, &format!("{CLEANUP} --cluster eu:shop/db"));
-    assert_eq!(world.git(&["ls-files", "??/kustomization.yaml"]), "us/kustomization.yaml");
+    propose_and_merge(&repo, &format!("{CLEANUP} --cluster eu:shop/db"));
+    assert_eq!(repo.git(&["ls-files", "??/kustomization.yaml"]), "us/kustomization.yaml");
 }
 
 #[test]
@@ -211,100 +213,100 @@ fn cleanup_says_why_a_kustomization_stays() {
         (UNKNOWN, "eu/more/extra.yaml", &extra, "resources:\n- more/extra.yaml", "is in a subfolder"),
         (UNKNOWN, "eu/extra.json", JSON_MANIFEST, "resources:\n- extra.json", "Flux would skip `eu/extra.json`"),
     ] {
-        let world = create_sites(controller);
-        propose_and_merge(&world, PROTECT);
-        world.replace(CREATED, "resources:", resources);
-        commit_file(&world, path, text);
+        let repo = create_sites(controller);
+        propose_and_merge(&repo, PROTECT);
+        repo.replace(CREATED, "resources:", resources);
+        commit_file(&repo, path, text);
 
-        assert_finding(&propose_and_merge(&world, CLEANUP), "kustomization-stays", reason);
-        assert_eq!(world.git(&["ls-files", "??/kustomization.yaml"]), CREATED);
+        assert_finding(&propose_and_merge(&repo, CLEANUP), "kustomization-stays", reason);
+        assert_eq!(repo.git(&["ls-files", "??/kustomization.yaml"]), CREATED);
     }
 }
 
 #[test]
 fn cleanup_removes_a_reformatted_kustomization_with_a_new_entry() {
-    let world = create_sites(UNKNOWN);
-    propose_and_merge(&world, PROTECT);
-    world.write(CREATED, "components:\n- recovery/out\nresources:\n- ./operator.yml\n- extra.yaml\n- db.yaml\n");
-    commit_file(&world, "eu/extra.yaml", &config_map("extra"));
+    let repo = create_sites(UNKNOWN);
+    propose_and_merge(&repo, PROTECT);
+    repo.write(CREATED, "components:\n- recovery/out\nresources:\n- ./operator.yml\n- extra.yaml\n- db.yaml\n");
+    commit_file(&repo, "eu/extra.yaml", &config_map("extra"));
 
     // The second run updates a branch that has no kustomization any more.
-    run_json(&world, CLEANUP);
-    commit_file(&world, "eu/db.yaml", &world.read("eu/db.yaml").replace("backup:8.0", "backup:8.4"));
-    assert_finding(&propose_and_merge(&world, CLEANUP), "kustomization-removed", CREATED);
+    run_json(&repo, CLEANUP);
+    commit_file(&repo, "eu/db.yaml", &repo.read("eu/db.yaml").replace("backup:8.0", "backup:8.4"));
+    assert_finding(&propose_and_merge(&repo, CLEANUP), "kustomization-removed", CREATED);
 
-    assert_eq!(world.git(&["ls-files", "eu"]), "eu/db.yaml\neu/extra.yaml\neu/operator.yml");
+    assert_eq!(repo.git(&["ls-files", "eu"]), "eu/db.yaml\neu/extra.yaml\neu/operator.yml");
 }
 
 #[test]
 fn status_warns_about_an_incomplete_kustomization_of_an_earlier_release() {
     let released = "# Made by leeward: lists what the controller applied from this folder before it had a kustomization.\n\
                     apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources:\n- \"db.yaml\"\n";
-    let world = create_sites(UNKNOWN);
-    commit_file(&world, CREATED, released);
+    let repo = create_sites(UNKNOWN);
+    commit_file(&repo, CREATED, released);
 
-    assert_finding(&run_json(&world, "status"), "kustomization-incomplete", "does not list `operator.yml`");
-    assert!(world.leeward(&[]).stdout.contains("`operator.yml`"));
-    assert_finding(&propose_and_merge(&world, PROTECT), "kustomization-incomplete", "`operator.yml`");
+    assert_finding(&run_json(&repo, "status"), "kustomization-incomplete", "does not list `operator.yml`");
+    assert!(repo.leeward(&[]).stdout.contains("`operator.yml`"));
+    assert_finding(&propose_and_merge(&repo, PROTECT), "kustomization-incomplete", "`operator.yml`");
 
-    world.replace(CREATED, "resources:", "resources:\n- operator.yml");
-    world.commit("Follow the hint");
-    assert_eq!(find_finding(&run_json(&world, "status"), "kustomization-incomplete"), None);
+    repo.replace(CREATED, "resources:", "resources:\n- operator.yml");
+    repo.commit("Follow the hint");
+    assert_eq!(find_finding(&run_json(&repo, "status"), "kustomization-incomplete"), None);
 
-    propose_and_merge(&world, CLEANUP);
-    assert_eq!(world.git(&["ls-files", "*kustomization.yaml"]), "");
+    propose_and_merge(&repo, CLEANUP);
+    assert_eq!(repo.git(&["ls-files", "*kustomization.yaml"]), "");
 }
 
 #[test]
 fn status_warns_about_manifests_added_or_removed_before_the_merge() {
-    let world = create_sites(FLUX);
-    run_json(&world, PROTECT);
-    commit_file(&world, "eu/extra.yaml", &config_map("extra"));
+    let repo = create_sites(FLUX);
+    run_json(&repo, PROTECT);
+    commit_file(&repo, "eu/extra.yaml", &config_map("extra"));
 
-    assert_finding(&run_json(&world, "status"), "kustomization-incomplete", "does not list `extra.yaml`");
-    run_json(&world, PROTECT);
+    assert_finding(&run_json(&repo, "status"), "kustomization-incomplete", "does not list `extra.yaml`");
+    run_json(&repo, PROTECT);
 
-    world.git(&["rm", "-q", "eu/operator.yml"]);
-    world.commit("Remove a manifest");
-    assert_finding(&run_json(&world, "status"), "kustomization-incomplete", "lists `eu/operator.yml`");
-    propose_and_merge(&world, PROTECT);
+    repo.git(&["rm", "-q", "eu/operator.yml"]);
+    repo.commit("Remove a manifest");
+    assert_finding(&run_json(&repo, "status"), "kustomization-incomplete", "lists `eu/operator.yml`");
+    propose_and_merge(&repo, PROTECT);
 
-    assert_eq!(read_resources(&world), json!(["db.yaml", "extra.yaml"]));
+    assert_eq!(read_resources(&repo), json!(["db.yaml", "extra.yaml"]));
 }
 
 #[test]
 fn refuses_to_include_a_subfolder_with_an_open_incident() {
-    let world = create_sites(FLUX);
-    world.write("eu/crm/kustomization.yaml", "resources: [db.yaml]\n");
-    commit_file(&world, "eu/crm/db.yaml", &CLUSTER.replace("SITE", "crm").replace("shop", "crm"));
-    propose_and_merge(&world, "propose --incident first --storage old --to new");
+    let repo = create_sites(FLUX);
+    repo.write("eu/crm/kustomization.yaml", "resources: [db.yaml]\n");
+    commit_file(&repo, "eu/crm/db.yaml", &CLUSTER.replace("SITE", "crm").replace("shop", "crm"));
+    propose_and_merge(&repo, "propose --incident first --storage old --to new");
 
-    let refusal = run(&world, &format!("{PROTECT} --cluster eu:shop/db"));
+    let refusal = run(&repo, &format!("{PROTECT} --cluster eu:shop/db"));
     assert!(refusal.code == 3 && refusal.stderr.contains("the incident that is open in `eu/crm`"), "{refusal:?}");
 
-    world.write("eu/shop/kustomization.yaml", "resources: [db.yaml]\n");
-    world.git(&["mv", "eu/db.yaml", "eu/shop"]);
-    world.commit("Follow the hint");
-    propose_and_merge(&world, "propose --incident second --storage old --to new --cluster eu/shop:shop/db");
-    propose_and_merge(&world, "propose --incident first --stage cleanup");
+    repo.write("eu/shop/kustomization.yaml", "resources: [db.yaml]\n");
+    repo.git(&["mv", "eu/db.yaml", "eu/shop"]);
+    repo.commit("Follow the hint");
+    propose_and_merge(&repo, "propose --incident second --storage old --to new --cluster eu/shop:shop/db");
+    propose_and_merge(&repo, "propose --incident first --stage cleanup");
 }
 
 #[test]
 fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
     for controller in [FLUX, UNKNOWN] {
-        let world = create_sites(controller);
-        commit_file(&world, "us/kustomization.yaml", "resources: [db.yaml]\n");
+        let repo = create_sites(controller);
+        commit_file(&repo, "us/kustomization.yaml", "resources: [db.yaml]\n");
         if controller == FLUX {
-            world.write("eu/web/kustomization.yaml", "resources: [web.yaml]\n");
-            commit_file(&world, "eu/web/web.yaml", &config_map("web"));
+            repo.write("eu/web/kustomization.yaml", "resources: [web.yaml]\n");
+            commit_file(&repo, "eu/web/web.yaml", &config_map("web"));
         }
-        let live = [world.read("eu/db.yaml"), config_map("operator"), config_map("web"), world.read("deploy/eu.yaml")];
-        world.write("../live.yaml", &live.join("---\n"));
+        let live = [repo.read("eu/db.yaml"), config_map("operator"), config_map("web"), repo.read("deploy/eu.yaml")];
+        repo.write("../live.yaml", &live.join("---\n"));
 
         for command in [PROTECT, CLEANUP] {
-            propose_and_merge(&world, &format!("{command} --cluster eu:shop/db"));
-            let output = run(&world, "preview --base main~1 --head main --live ../live.yaml --format json");
-            let preview: Value = serde_json::from_str(&output.stdout).unwrap();
+            propose_and_merge(&repo, &format!("{command} --cluster eu:shop/db"));
+            let output = run(&repo, "preview --base main~1 --head main --live ../live.yaml --format json");
+            let preview = output.json();
 
             let [root] = &preview["roots"].as_array().unwrap()[..] else { panic!("{preview:#}") };
             let mut others = root["objects"].as_array().unwrap().iter().filter(|object| object["id"]["name"] != "db");
@@ -318,23 +320,23 @@ fn preview_changes_no_other_object_when_a_kustomization_comes_or_goes() {
 
 #[test]
 fn verify_reads_a_plain_folder_at_every_stage() {
-    let world = create_sites(UNKNOWN);
-    let cluster: Value = serde_yaml::from_str(&world.read("eu/db.yaml")).unwrap();
-    api::server(&world, [(api::path("shop", "perconaxtradbclusters", "db"), cluster)]);
+    let repo = create_sites(UNKNOWN);
+    let cluster: Value = serde_yaml::from_str(&repo.read("eu/db.yaml")).unwrap();
+    serve_json(&repo, [(pxc_path("shop", "perconaxtradbclusters", "db"), cluster)]);
     let check_merged = || {
-        let output = run(&world, "verify --incident out --kubeconfig ../kubeconfig --timeout 0 --format json");
-        let mut verdict: Value = serde_json::from_str(&output.stdout).unwrap();
+        let output = run(&repo, "verify --incident out --kubeconfig ../kubeconfig --timeout 0 --format json");
+        let mut verdict = output.json();
         assert_eq!(verdict["kind"], "Verdict", "{output:?}");
         verdict["checks"][0]["outcome"].take()
     };
     let protect = format!("{PROTECT} --cluster eu:shop/db");
 
-    run_json(&world, &protect);
+    run_json(&repo, &protect);
     assert_ne!(check_merged(), "passed");
 
-    propose_and_merge(&world, &protect);
+    propose_and_merge(&repo, &protect);
     assert_eq!(check_merged(), "passed");
 
-    propose_and_merge(&world, CLEANUP);
+    propose_and_merge(&repo, CLEANUP);
     assert!(check_merged().is_string());
 }

@@ -1,61 +1,62 @@
-//! The end of a move: the manifests say where backups go, the overlay is gone, and the controller sees no difference.
+//! The stages that end an incident. Failback returns the backups to the original storage. Cleanup removes the overlay and
+//! writes its effect into the user's manifests, so the controller sees no difference except for removed storages.
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::static_api::{backups, path, server};
-use crate::propose::planned_move::{MOVE, block};
-use crate::propose::resume::with_verdict;
-use crate::support::repo::{Run, World};
+use crate::propose::planned_move::MOVE;
+use crate::propose::resume::resume_with_verdict;
+use crate::support::gitops::{build_backup_spec, build_cluster};
+use crate::support::kube_api::{backup_list, pxc_path, serve_json};
+use crate::support::repo::{Run, TestRepo};
 
-/// The file of a cluster whose manifest no other root reads.
-const OWN: &str = "clusters/prod-a/pxc/cluster.yaml";
+/// The copy of the manifest that [`unshare_base`] creates.
+const UNSHARED_MANIFEST: &str = "clusters/prod-a/pxc/cluster.yaml";
 
-/// Returns the repository after both stages of a move, from the files that a function changed.
-fn moved(change: impl Fn(&World)) -> World {
-    let world = World::gitops();
-    change(&world);
-    world.commit("before");
-    assert_eq!(world.leeward(&MOVE).code, 0);
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    assert_eq!(with_verdict(&world, &json!({"action": "move"})).code, 0);
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
-    world
+/// Applies `change` to the example repository, then merges both stages of a planned move.
+fn repo_after_move(change: impl Fn(&TestRepo)) -> TestRepo {
+    let repo = TestRepo::gitops();
+    change(&repo);
+    repo.commit("before");
+    repo.leeward(&MOVE).success();
+    repo.fast_forward("leeward/minio-a-1122/protect");
+    resume_with_verdict(&repo, &json!({"action": "move"})).success();
+    repo.fast_forward("leeward/minio-a-1122/resume");
+    repo
 }
 
-/// Gives a cluster a manifest of its own.
-fn own(world: &World) {
-    world.write(OWN, &world.read("base/pxc/cluster.yaml"));
-    world.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "cluster.yaml");
+/// Gives `pxc-a/cluster1` a manifest that no other root includes, so that cleanup can edit it.
+fn unshare_base(repo: &TestRepo) {
+    repo.write(UNSHARED_MANIFEST, &repo.read("base/pxc/cluster.yaml"));
+    repo.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "cluster.yaml");
 }
 
-/// Types stage cleanup, and merges what it proposes; the cluster shows some Backups if anybody looks.
-fn clean_up(world: &World, found: Option<&[Value]>, more: &[&str]) -> Run {
-    merged(world, "cleanup", found, more)
+fn clean_up(repo: &TestRepo, live_backups: Option<&[Value]>, flags: &[&str]) -> Run {
+    merge_stage(repo, "cleanup", live_backups, flags)
 }
 
-/// Types a stage, and merges what it proposes.
-fn merged(world: &World, stage: &str, found: Option<&[Value]>, more: &[&str]) -> Run {
-    let mut words = [&["propose", "--stage", stage], more].concat();
-    let list = |found| (path("pxc-a", "perconaxtradbclusterbackups", ""), backups(found));
-    let cluster = || {
-        let built = world.leeward(&["build", "clusters/prod-a/pxc"]).stdout;
-        let objects = leeward::model::yaml::documents(&built).unwrap();
-        let cluster = objects.into_iter().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap();
-        (path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster)
-    };
-    let config = found.map(|found| server(world, [list(found), cluster()]).to_str().unwrap().to_owned());
-    words.extend(config.iter().flat_map(|config| ["--context", "prod-a", "--kubeconfig", config]));
-    let run = world.leeward(&words);
+/// Proposes a stage with detailed output and merges it on success.
+/// With `live_backups`, leeward reads an API server that has these Backups. Without, it reads no cluster.
+fn merge_stage(repo: &TestRepo, stage: &str, live_backups: Option<&[Value]>, flags: &[&str]) -> Run {
+    let mut args = [&["propose", "--stage", stage], flags].concat();
+    if let Some(live_backups) = live_backups {
+        let responses = [
+            (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backup_list(live_backups)),
+            (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), build_cluster(repo)),
+        ];
+        serve_json(repo, responses);
+        args.extend(["--context", "prod-a", "--kubeconfig", "../kubeconfig"]);
+    }
+
+    let run = repo.leeward_details(&args);
     if run.code == 0 {
-        let branch =
-            world.git(&["for-each-ref", "--format=%(refname:short)", &format!("refs/heads/leeward/*/{stage}")]);
-        world.git(&["merge", "-q", "--ff-only", &branch]);
-        world.git(&["branch", "-q", "-d", &branch]);
+        let branch = repo.git(&["for-each-ref", "--format=%(refname:short)", &format!("refs/heads/leeward/*/{stage}")]);
+        repo.fast_forward(&branch);
+        repo.git(&["branch", "-q", "-d", &branch]);
     }
     run
 }
 
-/// Returns a Backup on a storage, made after the usual incident was merged.
+/// Returns a successful Backup that was created after the incident was merged.
 fn backup(storage: &str) -> Value {
     let bucket = if storage == "minio-a" { "pxc-a/cluster1" } else { "other" };
     let s3 = json!({"bucket": bucket, "endpointUrl": "https://minio.a.example:9000"});
@@ -67,296 +68,327 @@ fn backup(storage: &str) -> Value {
 }
 
 #[test]
-fn the_lines_of_the_manifest_say_what_the_overlay_said() {
-    let world = moved(own);
-    let before = block(&world);
-    let run = clean_up(&world, None, &[]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+fn cleanup_writes_the_overlay_into_an_unshared_manifest() {
+    let repo = repo_after_move(unshare_base);
+    let before = build_backup_spec(&repo);
+
+    let run = clean_up(&repo, None, &[]);
+    run.assert_clean_exit();
     assert!(run.stdout.contains("backups-not-read: storages stay"), "{run:?}");
-    assert_eq!(block(&world), before);
-    let changed = world.git(&["diff", "--stat=200", "HEAD~1", "--", OWN]);
+    assert_eq!(build_backup_spec(&repo), before);
+
+    let changed = repo.git(&["diff", "--stat=200", "HEAD~1", "--", UNSHARED_MANIFEST]);
     assert!(changed.ends_with("31 insertions(+), 3 deletions(-)"), "{changed}");
-    assert!(world.read(OWN).starts_with("# What every cluster of ours has in common.\n"));
-    assert!(!world.repo().join("clusters/prod-a/pxc/recovery").exists());
+    assert!(repo.read(UNSHARED_MANIFEST).starts_with("# What every cluster of ours has in common.\n"));
+
+    assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
     let kustomization = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nnamespace: pxc-a\nresources:\n  - cluster.yaml\n";
-    assert_eq!(world.read("clusters/prod-a/pxc/kustomization.yaml"), kustomization);
+    assert_eq!(repo.read("clusters/prod-a/pxc/kustomization.yaml"), kustomization);
 }
 
 #[test]
-fn a_manifest_that_others_read_stays_and_a_patch_says_it() {
-    let world = moved(|_| ());
-    let before = block(&world);
-    let base = world.read("base/pxc/cluster.yaml");
-    let run = clean_up(&world, None, &[]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    assert_eq!((block(&world), world.read("base/pxc/cluster.yaml")), (before, base));
-    let patch = world.read("clusters/prod-a/pxc/backup-minio-b.yaml");
+fn cleanup_adds_a_patch_instead_of_editing_a_shared_manifest() {
+    let repo = repo_after_move(|_| ());
+    let before = build_backup_spec(&repo);
+    let base = repo.read("base/pxc/cluster.yaml");
+
+    let run = clean_up(&repo, None, &[]);
+    run.assert_clean_exit();
+    assert_eq!((build_backup_spec(&repo), repo.read("base/pxc/cluster.yaml")), (before, base));
+    let patch = repo.read("clusters/prod-a/pxc/backup-minio-b.yaml");
     assert!(patch.starts_with("# Where the backups of pxc-a/cluster1 go,"), "{patch}");
-    assert!(!world.repo().join("clusters/prod-a/pxc/recovery").exists());
+    assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
 }
 
 #[test]
-fn old_storages_go_in_a_last_proposal_once_no_backup_is_there() {
-    let world = moved(own);
-    let run = clean_up(&world, Some(&[backup("minio-a")]), &[]);
+fn a_later_cleanup_removes_old_storages_once_no_backup_needs_them() {
+    let repo = repo_after_move(unshare_base);
+    let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.contains("storages stay while Backups need them, 1 now: `minio-a`"), "{run:?}");
-    assert!(block(&world)["storages"]["minio-a"].is_object());
+    assert!(build_backup_spec(&repo)["storages"]["minio-a"].is_object());
 
-    let last = ["--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
-    for (found, id) in [(Some(&[backup("minio-a")][..]), "backups-held"), (None, "backups-not-read")] {
-        let run = clean_up(&world, found, &last);
+    let remove_storage = ["--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
+    for (live_backups, id) in [(Some(&[backup("minio-a")][..]), "backups-held"), (None, "backups-not-read")] {
+        let run = clean_up(&repo, live_backups, &remove_storage);
         assert!(run.code == 3 && run.stderr.contains(id), "{run:?}");
     }
-    let run = clean_up(&world, Some(&[backup("minio-b-daily")]), &last);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    let run = clean_up(&repo, Some(&[backup("minio-b-daily")]), &remove_storage);
+    run.assert_clean_exit();
     assert!(run.stdout.contains("storage   - minio-a\n") && !run.stdout.contains("storage   + "), "{run:?}");
-    let storages: Vec<String> = block(&world)["storages"].as_object().unwrap().keys().cloned().collect();
+    let storages: Vec<String> = build_backup_spec(&repo)["storages"].as_object().unwrap().keys().cloned().collect();
     assert_eq!(storages, ["archive", "minio-b-binlogs", "minio-b-daily", "minio-b-weekly"]);
-    assert!(!world.read(OWN).contains("minio-a"), "{}", world.read(OWN));
+    assert!(!repo.read(UNSHARED_MANIFEST).contains("minio-a"), "{}", repo.read(UNSHARED_MANIFEST));
 }
 
 #[test]
-fn backups_come_home_and_every_file_is_as_before() {
-    let world = World::gitops();
-    let before = block(&world);
-    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
+fn failback_and_cleanup_restore_every_file() {
+    let repo = TestRepo::gitops();
+    let before = build_backup_spec(&repo);
+    let original_tree = repo.rev_parse("HEAD^{tree}");
     assert_eq!(
-        world.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"]).code,
+        repo.leeward(&["propose", "--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"]).code,
         0
     );
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    let early = merged(&world, "failback", Some(&[backup("minio-b-daily")]), &[]);
-    assert!(early.code == 3 && early.stderr.contains("--test-backup --storage minio-a"), "{early:?}");
+    repo.fast_forward("leeward/minio-a-1122/protect");
 
-    let run = merged(&world, "failback", Some(&[backup("minio-a")]), &[]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let home = block(&world);
-    assert_eq!((&home["schedule"], &home["pitr"]), (&before["schedule"], &before["pitr"]));
-    let status = world.leeward(&["status"]).stdout;
+    let refused = merge_stage(&repo, "failback", Some(&[backup("minio-b-daily")]), &[]);
+    assert!(refused.code == 3 && refused.stderr.contains("--test-backup --storage minio-a"), "{refused:?}");
+
+    let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &[]);
+    run.assert_clean_exit();
+    let after = build_backup_spec(&repo);
+    assert_eq!((&after["schedule"], &after["pitr"]), (&before["schedule"], &before["pitr"]));
+    let status = repo.leeward_details(&["status"]).stdout;
     assert!(status.contains("failback") && !status.contains("without effect"), "{status}");
 
-    let early = clean_up(&world, Some(&[backup("minio-b-daily")]), &[]);
-    assert!(early.code == 3 && early.stderr.contains("backups-held"), "{early:?}");
-    let run = clean_up(&world, Some(&[backup("minio-a")]), &[]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    assert_eq!(world.git(&["rev-parse", "HEAD^{tree}"]), first);
-    assert!(world.leeward(&["status"]).stdout.starts_with("No open incident"));
+    let refused = clean_up(&repo, Some(&[backup("minio-b-daily")]), &[]);
+    assert!(refused.code == 3 && refused.stderr.contains("backups-held"), "{refused:?}");
+    let run = clean_up(&repo, Some(&[backup("minio-a")]), &[]);
+    run.assert_clean_exit();
+    assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
+    assert!(repo.leeward(&["status"]).stdout.starts_with("No open incident"));
 }
 
 #[test]
-fn a_move_that_an_outage_overtook_ends_too() {
-    let world = World::gitops();
-    own(&world);
-    world.commit("before");
-    assert_eq!(world.leeward(&MOVE).code, 0);
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    world.git(&["branch", "-q", "-d", "leeward/minio-a-1122/protect"]);
+fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
+    let repo = TestRepo::gitops();
+    unshare_base(&repo);
+    repo.commit("before");
+    repo.leeward(&MOVE).success();
+    repo.fast_forward("leeward/minio-a-1122/protect");
+    repo.git(&["branch", "-q", "-d", "leeward/minio-a-1122/protect"]);
+
     let failover = ["--action", "failover", "--storage", "minio-a", "--to", "minio-b", "--incident", "outage"];
     let cluster = ["--cluster", "pxc-a/cluster1"];
-    let run = merged(&world, "protect", None, &[&failover[..], &cluster].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let run = merged(&world, "resume", None, &["--incident", "outage", "--confirmed-backup", "full-1"]);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let before = block(&world);
+    let run = merge_stage(&repo, "protect", None, &[&failover[..], &cluster].concat());
+    run.assert_clean_exit();
+    let run = merge_stage(&repo, "resume", None, &["--incident", "outage", "--confirmed-backup", "full-1"]);
+    run.assert_clean_exit();
+
+    let before = build_backup_spec(&repo);
     for incident in ["outage", "minio-a-1122"] {
-        let run = clean_up(&world, None, &["--incident", incident]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        assert_eq!(block(&world), before);
+        let run = clean_up(&repo, None, &["--incident", incident]);
+        run.assert_clean_exit();
+        assert_eq!(build_backup_spec(&repo), before);
     }
-    assert!(!world.repo().join("clusters/prod-a/pxc/recovery").exists());
+    assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
 }
 
 #[test]
-fn backups_come_home_over_a_second_storage_that_died() {
-    let world = World::gitops();
+fn one_failback_undoes_two_consecutive_failovers() {
+    let repo = TestRepo::gitops();
     let third = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
-    world.write("leeward.yaml", &(world.read("leeward.yaml").trim_end().to_owned() + third));
-    world.commit("before");
-    let before = block(&world);
-    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
+    repo.write("leeward.yaml", &(repo.read("leeward.yaml").trim_end().to_owned() + third));
+    repo.commit("before");
+
+    let before = build_backup_spec(&repo);
+    let original_tree = repo.rev_parse("HEAD^{tree}");
     let cluster = ["--cluster", "pxc-a/cluster1"];
     for (from, to, hour) in [("minio-a", "minio-b", 1), ("minio-b-daily", "minio-c", 2)] {
-        let words = ["propose", "--storage", from, "--to", to, "--incident", to];
+        let args = ["propose", "--storage", from, "--to", to, "--incident", to];
         let now = format!("2026-11-22T0{hour}:00:00Z");
-        let run = world.leeward_with(&[&words[..], &cluster].concat(), &[("LEEWARD_NOW", &now)]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        world.git(&["merge", "-q", "--ff-only", &format!("leeward/{to}/protect")]);
-        world.git(&["branch", "-q", "-d", &format!("leeward/{to}/protect")]);
+        let run = repo.leeward_with(&[&args[..], &cluster].concat(), &[("LEEWARD_NOW", &now)]);
+        run.assert_clean_exit();
+        repo.fast_forward(&format!("leeward/{to}/protect"));
+        repo.git(&["branch", "-q", "-d", &format!("leeward/{to}/protect")]);
     }
-    let home = ["--incident", "minio-b"];
-    let run = merged(&world, "failback", Some(&[backup("minio-a")]), &home);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let now = block(&world);
-    assert_eq!((&now["schedule"], &now["pitr"]), (&before["schedule"], &before["pitr"]));
-    assert!(now["storages"]["minio-b-daily"].is_object() && now["storages"]["minio-c-daily"].is_object(), "{now:#}");
-    let run = clean_up(&world, Some(&[]), &home);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    assert_eq!(world.git(&["rev-parse", "HEAD^{tree}"]), first);
+    let first_incident = ["--incident", "minio-b"];
+    let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &first_incident);
+    run.assert_clean_exit();
+    let after = build_backup_spec(&repo);
+    assert_eq!((&after["schedule"], &after["pitr"]), (&before["schedule"], &before["pitr"]));
+    assert!(
+        after["storages"]["minio-b-daily"].is_object() && after["storages"]["minio-c-daily"].is_object(),
+        "{after:#}"
+    );
+
+    let run = clean_up(&repo, Some(&[]), &first_incident);
+    run.assert_clean_exit();
+    assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
 }
 
 /// Returns the retention of each schedule.
-fn kept(block: &Value) -> Vec<&Value> {
-    block["schedule"].as_array().unwrap().iter().map(|schedule| &schedule["retention"]).collect()
+fn retentions(spec: &Value) -> Vec<&Value> {
+    spec["schedule"].as_array().unwrap().iter().map(|schedule| &schedule["retention"]).collect()
 }
 
 #[test]
-fn after_a_buffer_and_a_failover_one_command_brings_all_home() {
-    let world = World::gitops();
-    let before = block(&world);
-    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
-    let merged_at = |hour: u8, words: &[&str]| {
+fn one_failback_undoes_a_buffer_and_a_failover() {
+    let repo = TestRepo::gitops();
+    let before = build_backup_spec(&repo);
+    let original_tree = repo.rev_parse("HEAD^{tree}");
+    let merge_at_hour = |hour: u8, args: &[&str]| {
         let now = format!("2026-11-22T0{hour}:00:00Z");
-        let words = [&["propose", "--cluster", "pxc-a/cluster1"], words].concat();
-        let run = world.leeward_with(&words, &[("LEEWARD_NOW", &now)]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        let branch = world.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
-        world.git(&["merge", "-q", "--ff-only", &branch]);
-        world.git(&["branch", "-q", "-d", &branch]);
+        let args = [&["propose", "--cluster", "pxc-a/cluster1"], args].concat();
+        let run = repo.leeward_with(&args, &[("LEEWARD_NOW", &now)]);
+        run.assert_clean_exit();
+        let branch = repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
+        repo.fast_forward(&branch);
+        repo.git(&["branch", "-q", "-d", &branch]);
     };
-    merged_at(1, &["--storage", "minio-a", "--to", "nas", "--incident", "buffer"]);
-    assert_eq!(block(&world)["pitr"]["enabled"], false);
-    merged_at(2, &["--storage", "nas", "--to", "minio-b", "--incident", "next"]);
-    assert_eq!(kept(&block(&world)), kept(&before), "only the buffer keeps fewer backups");
-    merged_at(3, &["--incident", "next", "--stage", "resume", "--confirmed-backup", "full-1"]);
-    assert_eq!(block(&world)["pitr"]["storageName"], "minio-b-binlogs");
+    merge_at_hour(1, &["--storage", "minio-a", "--to", "nas", "--incident", "buffer"]);
+    assert_eq!(build_backup_spec(&repo)["pitr"]["enabled"], false);
 
-    let home = ["--incident", "buffer"];
-    let early = merged(&world, "failback", Some(&[]), &home);
+    merge_at_hour(2, &["--storage", "nas", "--to", "minio-b", "--incident", "next"]);
+    assert_eq!(retentions(&build_backup_spec(&repo)), retentions(&before), "only the buffer keeps fewer backups");
+
+    merge_at_hour(3, &["--incident", "next", "--stage", "resume", "--confirmed-backup", "full-1"]);
+    assert_eq!(build_backup_spec(&repo)["pitr"]["storageName"], "minio-b-binlogs");
+
+    let first_incident = ["--incident", "buffer"];
+    let refused = merge_stage(&repo, "failback", Some(&[]), &first_incident);
     let hint =
         "leeward verify --incident next --cluster clusters/prod-a/pxc:pxc-a/cluster1 --test-backup --storage minio-a";
-    assert!(early.code == 3 && early.stderr.contains(hint), "{early:?}");
-    let run = merged(&world, "failback", Some(&[backup("minio-a")]), &home);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let now = block(&world);
-    assert_eq!((&now["schedule"], &now["pitr"]), (&before["schedule"], &before["pitr"]), "binlogs are on S3 already");
-    let status = world.leeward(&["status"]);
+    assert!(refused.code == 3 && refused.stderr.contains(hint), "{refused:?}");
+
+    let run = merge_stage(&repo, "failback", Some(&[backup("minio-a")]), &first_incident);
+    run.assert_clean_exit();
+    let after = build_backup_spec(&repo);
+    assert_eq!(
+        (&after["schedule"], &after["pitr"]),
+        (&before["schedule"], &before["pitr"]),
+        "binlogs are on S3 already"
+    );
+    let status = repo.leeward_details(&["status"]);
     assert!(!status.stdout.contains("nas → minio-b") && !status.stdout.contains("reverted"), "{status:?}");
-    let run = clean_up(&world, Some(&[]), &home);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    assert_eq!(world.git(&["rev-parse", "HEAD^{tree}"]), first);
+
+    let run = clean_up(&repo, Some(&[]), &first_incident);
+    run.assert_clean_exit();
+    assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
 }
 
 #[test]
-fn the_end_of_a_second_outage_is_that_of_the_first_too() {
-    for (change, found) in [(own as fn(&World), None), (|_| (), None), (|_| (), Some(&[][..]))] {
-        let world = World::gitops();
-        change(&world);
-        world.commit("before");
+fn cleanup_of_a_second_failover_also_ends_the_first() {
+    let no_backups: &[Value] = &[];
+    for (is_unshared, live_backups) in [(true, None), (false, None), (false, Some(no_backups))] {
+        let repo = TestRepo::gitops();
+        if is_unshared {
+            unshare_base(&repo);
+        }
+        repo.commit("before");
         for (from, to) in [("minio-a", "minio-b"), ("minio-b-daily", "archive")] {
-            let words = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
-            assert_eq!(merged(&world, "protect", None, &words).code, 0);
+            let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
+            merge_stage(&repo, "protect", None, &args).success();
         }
-        let last = ["--incident", "minio-b-daily-1122"];
-        let run = merged(&world, "resume", None, &[&last[..], &["--confirmed-backup", "full-1"]].concat());
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        let before = block(&world);
-        let early = clean_up(&world, None, &["--incident", "minio-a-1122"]);
-        assert!(early.code == 3 && early.stderr.ends_with("hint: --incident minio-b-daily-1122\n"), "{early:?}");
+        let second_incident = ["--incident", "minio-b-daily-1122"];
+        let run =
+            merge_stage(&repo, "resume", None, &[&second_incident[..], &["--confirmed-backup", "full-1"]].concat());
+        run.assert_clean_exit();
 
-        let run = clean_up(&world, found, &last);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+        let before = build_backup_spec(&repo);
+        let refused = clean_up(&repo, None, &["--incident", "minio-a-1122"]);
+        assert!(refused.code == 3 && refused.stderr.ends_with("hint: --incident minio-b-daily-1122\n"), "{refused:?}");
+
+        let run = clean_up(&repo, live_backups, &second_incident);
+        run.assert_clean_exit();
         assert!(run.stdout.contains("incident-ends-too"), "{run:?}");
-        let mut now = block(&world);
-        if found.is_some() {
-            let storages: Vec<&String> = now["storages"].as_object().unwrap().keys().collect();
+        let mut after = build_backup_spec(&repo);
+        if live_backups.is_some() {
+            let storages: Vec<&String> = after["storages"].as_object().unwrap().keys().collect();
             assert_eq!(storages, ["archive", "archive-binlogs", "archive-daily", "archive-weekly"]);
-            now["storages"] = before["storages"].clone();
+            after["storages"] = before["storages"].clone();
         }
-        assert_eq!(now, before);
-        assert!(!world.repo().join("clusters/prod-a/pxc/recovery").exists());
-        assert!(world.leeward(&["status"]).stdout.starts_with("No open incident"));
+        assert_eq!(after, before);
+        assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
+        assert!(repo.leeward(&["status"]).stdout.starts_with("No open incident"));
     }
 }
 
 #[test]
 fn a_second_cleanup_extends_the_patch_of_the_first() {
-    let world = World::gitops();
+    let repo = TestRepo::gitops();
     for from in ["minio-a", "archive"] {
-        let words = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", "minio-b"];
-        assert_eq!(merged(&world, "protect", None, &words).code, 0);
+        let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", "minio-b"];
+        merge_stage(&repo, "protect", None, &args).success();
     }
     let first = ["--incident", "minio-a-1122"];
-    assert_eq!(merged(&world, "resume", None, &[&first[..], &["--confirmed-backup", "full-1"]].concat()).code, 0);
-    let before = block(&world);
+    merge_stage(&repo, "resume", None, &[&first[..], &["--confirmed-backup", "full-1"]].concat()).success();
+    let before = build_backup_spec(&repo);
     for incident in ["minio-a-1122", "archive-1122"] {
-        let run = clean_up(&world, None, &["--incident", incident]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        assert_eq!(block(&world), before);
+        let run = clean_up(&repo, None, &["--incident", incident]);
+        run.assert_clean_exit();
+        assert_eq!(build_backup_spec(&repo), before);
     }
-    let files = world.git(&["ls-files", "clusters/prod-a/pxc/backup-*"]);
+    let files = repo.git(&["ls-files", "clusters/prod-a/pxc/backup-*"]);
     assert_eq!(files, "clusters/prod-a/pxc/backup-minio-b.yaml");
 }
 
 #[test]
 fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
-    for is_own in [true, false] {
-        let world = World::gitops();
-        world.write("clusters/all/kustomization.yaml", "resources:\n  - ../prod-a/pxc\n  - ../prod-b/pxc\n");
-        world.replace("flux/pxc-a.yaml", "clusters/prod-a/pxc", "clusters/all");
-        std::fs::remove_file(world.repo().join("flux/pxc-b.yaml")).unwrap();
-        for folder in ["clusters/prod-a/pxc", "clusters/prod-b/pxc"].into_iter().filter(|_| is_own) {
-            world.write(&format!("{folder}/cluster.yaml"), &world.read("base/pxc/cluster.yaml"));
-            world.replace(&format!("{folder}/kustomization.yaml"), "../../../base/pxc", "cluster.yaml");
+    for is_unshared in [true, false] {
+        let repo = TestRepo::gitops();
+        repo.write("clusters/all/kustomization.yaml", "resources:\n  - ../prod-a/pxc\n  - ../prod-b/pxc\n");
+        repo.replace("flux/pxc-a.yaml", "clusters/prod-a/pxc", "clusters/all");
+        std::fs::remove_file(repo.repo().join("flux/pxc-b.yaml")).unwrap();
+        if is_unshared {
+            for folder in ["clusters/prod-a/pxc", "clusters/prod-b/pxc"] {
+                repo.write(&format!("{folder}/cluster.yaml"), &repo.read("base/pxc/cluster.yaml"));
+                repo.replace(&format!("{folder}/kustomization.yaml"), "../../../base/pxc", "cluster.yaml");
+            }
         }
-        world.commit("one root");
-        assert_eq!(merged(&world, "protect", None, &["--storage", "archive", "--to", "minio-b"]).code, 0);
-        let run = clean_up(&world, None, &[]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        let patches = world.git(&["ls-files", "clusters/all/backup-*"]);
-        assert_eq!(patches.lines().count(), if is_own { 0 } else { 2 }, "{patches}");
+        repo.commit("one root");
+
+        merge_stage(&repo, "protect", None, &["--storage", "archive", "--to", "minio-b"]).success();
+        let run = clean_up(&repo, None, &[]);
+        run.assert_clean_exit();
+        let patches = repo.git(&["ls-files", "clusters/all/backup-*"]);
+        assert_eq!(patches.lines().count(), if is_unshared { 0 } else { 2 }, "{patches}");
     }
 }
 
 #[test]
 fn backups_return_to_the_storages_that_schedules_wrote_to() {
-    let world = World::gitops();
+    let repo = TestRepo::gitops();
     for (from, to) in [("minio-a", "minio-b"), ("minio-b-daily", "nas")] {
-        let words = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
-        assert_eq!(merged(&world, "protect", None, &words).code, 0);
+        let args = ["--cluster", "pxc-a/cluster1", "--storage", from, "--to", to];
+        merge_stage(&repo, "protect", None, &args).success();
     }
-    let home = ["plan", "--stage", "failback", "--incident", "minio-b-daily-1122", "--confirmed-backup", "full-1"];
-    let run = world.leeward_with(&home, &[("LEEWARD_DETAILS", "0")]);
-    let first = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly\n";
-    assert!(run.stdout.starts_with(first) && !run.stdout.contains("binlogs"), "{run:?}");
+    let failback = ["plan", "--stage", "failback", "--incident", "minio-b-daily-1122", "--confirmed-backup", "full-1"];
+    let run = repo.leeward(&failback);
+    let headline = "Bring the backups of pxc-a/cluster1 back to minio-b-daily, minio-b-weekly\n";
+    assert!(run.stdout.starts_with(headline) && !run.stdout.contains("binlogs"), "{run:?}");
 }
 
 #[test]
-fn nothing_ends_that_was_never_merged() {
-    let world = World::gitops();
+fn refuses_to_end_an_unmerged_incident_or_to_clean_up_directly() {
+    let repo = TestRepo::gitops();
     let error = "error: no incident is merged, so nothing has to come home or to be cleaned up\nhint: leeward status\n";
     for stage in ["failback", "cleanup"] {
-        world.refuses(&["propose", "--stage", stage], 2, error);
+        repo.refuses(&["propose", "--stage", stage], 2, error);
     }
-    world.refuses(&["propose", "--stage", "failback", "--storage", "minio-a"], 2, error);
+    repo.refuses(&["propose", "--stage", "failback", "--storage", "minio-a"], 2, error);
+
     let direct = "error: stage cleanup changes files, not the cluster\nhint: leave out --direct\n";
-    moved(own).refuses(&["plan", "--stage", "cleanup", "--direct"], 3, direct);
+    repo_after_move(unshare_base).refuses(&["plan", "--stage", "cleanup", "--direct"], 3, direct);
 }
 
 #[test]
-fn new_keys_are_taken_back_and_every_file_is_as_before() {
-    let world = World::gitops();
-    let before = block(&world);
-    let first = world.git(&["rev-parse", "HEAD^{tree}"]);
+fn failback_and_cleanup_of_a_rotation_restore_every_file() {
+    let repo = TestRepo::gitops();
+    let before = build_backup_spec(&repo);
+    let original_tree = repo.rev_parse("HEAD^{tree}");
     let rotate = ["--action", "rotate", "--storage", "minio-a", "--cluster", "pxc-a/cluster1"];
     for is_renamed in [true, false] {
         let secret: &[&str] = if is_renamed { &["--credentials-secret", "new-keys"] } else { &[] };
-        assert_eq!(merged(&world, "protect", None, &[&rotate, secret].concat()).code, 0);
+        merge_stage(&repo, "protect", None, &[&rotate, secret].concat()).success();
         if is_renamed {
             // No backup can use the old Secret before this is merged.
-            let run = merged(&world, "failback", None, &[]);
-            assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-            let now = block(&world);
-            assert_eq!((&now["storages"], &now["pitr"]["enabled"]), (&before["storages"], &json!(false)));
+            let run = merge_stage(&repo, "failback", None, &[]);
+            run.assert_clean_exit();
+            let after = build_backup_spec(&repo);
+            assert_eq!((&after["storages"], &after["pitr"]["enabled"]), (&before["storages"], &json!(false)));
         }
-        let early = merged(&world, "failback", None, &[]);
-        assert!(early.code == 3 && early.stderr.contains("unconfirmed"), "{early:?}");
-        let run = merged(&world, "failback", None, &["--confirmed-backup", "full-1"]);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-        assert_eq!(block(&world), before);
-        let status = world.leeward(&["status"]).stdout;
+        let refused = merge_stage(&repo, "failback", None, &[]);
+        assert!(refused.code == 3 && refused.stderr.contains("unconfirmed"), "{refused:?}");
+
+        let run = merge_stage(&repo, "failback", None, &["--confirmed-backup", "full-1"]);
+        run.assert_clean_exit();
+        assert_eq!(build_backup_spec(&repo), before);
+        let status = repo.leeward_details(&["status"]).stdout;
         assert!(status.contains("failback") && !status.contains("without effect"), "{status}");
-        assert_eq!(clean_up(&world, None, &[]).code, 0);
-        assert_eq!(world.git(&["rev-parse", "HEAD^{tree}"]), first);
+
+        clean_up(&repo, None, &[]).success();
+        assert_eq!(repo.rev_parse("HEAD^{tree}"), original_tree);
     }
 }

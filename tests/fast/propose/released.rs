@@ -1,53 +1,50 @@
-//! What release 0.1.0 wrote: a repository with a merged failover, and the diagnosis and the verdict of that incident. This
-//! release goes on from there.
+//! Compatibility with files that release 0.1.0 wrote: a repository with a merged failover, a diagnosis and a verdict.
 
 use std::path::Path;
 
-use serde_json::Value;
+use crate::support::repo::TestRepo;
 
-use crate::support::repo::World;
+const RESUME_BRANCH: &str = "leeward/minio-a-1122/resume";
 
-/// The branch that is proposed.
-const RESUME: &str = "leeward/minio-a-1122/resume";
-
-/// Returns the repository, with the files beside it.
-fn released() -> World {
-    let world = World::empty();
-    let kept = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released");
+/// Restores the repository and puts `diagnosis.json` and `verdict.json` in its parent directory.
+fn repo_from_release() -> TestRepo {
+    let repo = TestRepo::empty();
+    let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released");
     for file in ["diagnosis.json", "verdict.json"] {
-        std::fs::copy(kept.join(file), world.top().join(file)).unwrap();
+        std::fs::copy(fixtures.join(file), repo.top().join(file)).unwrap();
     }
-    world.git(&["pull", "-q", kept.join("repository.bundle").to_str().unwrap(), "main"]);
-    world
+    repo.git(&["pull", "-q", fixtures.join("repository.bundle").to_str().unwrap(), "main"]);
+    repo
 }
 
 #[test]
-fn its_incident_stands_and_is_resumed_by_its_verdict() {
-    let world = released();
-    let status: Value = serde_json::from_str(&world.leeward(&["status", "--format", "json"]).stdout).unwrap();
+fn an_old_incident_resumes_with_an_old_verdict() {
+    let repo = repo_from_release();
+    let status = repo.leeward(&["status", "--format", "json"]).json();
     let incident = &status["incidents"][0];
     assert_eq!((&incident["incident"], &incident["stage"]), (&"minio-a-1122".into(), &"protect".into()), "{status}");
-    let words = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--verdict", "../verdict.json"];
-    let run = world.leeward(&words);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    assert!(world.git(&["log", "-1", "--format=%(trailers)", RESUME]).contains("Leeward-Incident: minio-a-1122"));
+
+    let args = ["propose", "--incident", "minio-a-1122", "--stage", "resume", "--verdict", "../verdict.json"];
+    let run = repo.leeward(&args);
+    run.assert_clean_exit();
+    assert!(repo.git(&["log", "-1", "--format=%(trailers)", RESUME_BRANCH]).contains("Leeward-Incident: minio-a-1122"));
 }
 
 #[test]
-fn the_same_proposal_finds_nothing_to_do() {
-    let world = released();
-    let words = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
-    let run = world.leeward(&words);
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+fn repeating_an_old_proposal_changes_nothing() {
+    let repo = repo_from_release();
+    let args = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+    let run = repo.leeward(&args);
+    run.assert_clean_exit();
     assert!(run.stdout.contains("in the base already: "), "{run:?}");
-    assert_eq!(world.git(&["branch", "--format=%(refname:short)"]), "main");
+    assert_eq!(repo.git(&["branch", "--format=%(refname:short)"]), "main");
 }
 
 #[test]
-fn its_diagnosis_goes_into_a_plan() {
-    let world = released();
-    let words = ["plan", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "minio-b"];
-    let run = world.leeward(&[&words[..], &["--diagnosis", "../diagnosis.json"]].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+fn plan_accepts_an_old_diagnosis() {
+    let repo = repo_from_release();
+    let args = ["plan", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "minio-b"];
+    let run = repo.leeward_details(&[&args[..], &["--diagnosis", "../diagnosis.json"]].concat());
+    run.assert_clean_exit();
     assert!(run.stdout.contains("EndpointUnreachable"), "{run:?}");
 }

@@ -1,30 +1,29 @@
-//! Facts from one API server never count for a cluster with the same name on another.
+//! Two sites run clusters with the same name. State that leeward reads from one API server must never count for the other.
 
 use serde_json::{Value, json};
 
-use crate::support::kube_api::Api;
-use crate::support::repo::{Run, World};
-use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::repo::{Run, TestRepo};
+use crate::support::two_sites::{
+    CONTEXTS, MANIFEST, SITES, TwoSites, flux_kustomization, merge_kubeconfigs, succeeded_backup,
+};
 
-struct TwoSites {
-    world: World,
-    eu: Api,
-    us: Api,
+/// The two-site repository with a fake API server for each site.
+struct DeployedSites {
+    repo: TestRepo,
+    eu: FakeKubeApi,
+    us: FakeKubeApi,
 }
 
-impl TwoSites {
+impl DeployedSites {
     fn new(contexts: &str) -> Self {
-        let world = World::empty();
-        for (path, text) in files(contexts) {
-            world.write(&path, &text);
-        }
-        world.commit("Add two sites");
+        let repo = TwoSites::new(contexts).repo;
 
-        let eu = Api::start(Vec::new());
-        let us = Api::start(Vec::new());
-        std::fs::write(world.top().join("kubeconfig"), merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()])).unwrap();
+        let eu = FakeKubeApi::start(Vec::new());
+        let us = FakeKubeApi::start(Vec::new());
+        std::fs::write(repo.top().join("kubeconfig"), merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()])).unwrap();
 
-        let sites = Self { world, eu, us };
+        let sites = Self { repo, eu, us };
         sites.deploy();
         sites
     }
@@ -43,25 +42,27 @@ impl TwoSites {
         sites
     }
 
+    /// Runs leeward with the kubeconfig of both sites and asserts the exit code.
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> Run {
-        let words: Vec<&str> = line.split_whitespace().collect();
-        let run = self.world.leeward_with(&words, &[("KUBECONFIG", "../kubeconfig")]);
+        let args: Vec<&str> = line.split_whitespace().collect();
+        let run = self.repo.leeward_with(&args, &[("KUBECONFIG", "../kubeconfig")]);
         assert_eq!(run.code, code, "{line}: {run:?}");
         run
     }
 
     #[track_caller]
     fn json(&self, code: i32, line: &str) -> Value {
-        serde_json::from_str(&self.run(code, &format!("{line} --format json")).stdout).unwrap()
+        self.run(code, &format!("{line} --format json")).json()
     }
 
+    /// Proposes, merges and deploys a stage.
     #[track_caller]
     fn merge(&self, stage: &str, flags: &str) -> Run {
         let run = self.run(0, &format!("propose --incident outage --stage {stage} {flags}"));
         let branch = format!("leeward/outage/{stage}");
-        self.world.git(&["merge", "-q", "--ff-only", &branch]);
-        self.world.git(&["branch", "-qd", &branch]);
+        self.repo.fast_forward(&branch);
+        self.repo.git(&["branch", "-qd", &branch]);
         self.deploy();
         run
     }
@@ -88,19 +89,19 @@ impl TwoSites {
 
 #[test]
 fn cleanup_keeps_the_storage_of_a_site_that_was_not_read() {
-    let sites = TwoSites::after_resume("");
+    let sites = DeployedSites::after_resume("");
 
     let plan = sites.json(0, "plan --stage cleanup --context eu");
     assert!(plan["next"].as_str().unwrap().contains("--context eu"), "{plan}");
 
-    let run = sites.merge("cleanup", "--context eu");
+    let run = sites.merge("cleanup", "--context eu --details");
     assert!(run.stdout.contains("backups-not-read"), "{run:?}");
     assert_eq!(sites.sites_with_old_storage(), ["us"]);
 }
 
 #[test]
 fn naming_one_root_does_not_hide_the_other_site() {
-    let sites = TwoSites::after_resume("");
+    let sites = DeployedSites::after_resume("");
 
     sites.merge("cleanup", "--cluster us:shop/db --context eu");
 
@@ -109,7 +110,7 @@ fn naming_one_root_does_not_hide_the_other_site() {
 
 #[test]
 fn cleanup_does_not_trust_an_empty_list_from_a_server_without_the_cluster() {
-    let sites = TwoSites::after_resume(CONTEXTS);
+    let sites = DeployedSites::after_resume(CONTEXTS);
     sites.us.play(|_, objects| objects.clear());
 
     sites.merge("cleanup", "");
@@ -119,7 +120,7 @@ fn cleanup_does_not_trust_an_empty_list_from_a_server_without_the_cluster() {
 
 #[test]
 fn cleanup_keeps_the_storage_while_the_live_cluster_still_writes_there() {
-    let sites = TwoSites::after_resume(CONTEXTS);
+    let sites = DeployedSites::after_resume(CONTEXTS);
     sites.us.put(sites.cluster("base"));
 
     sites.merge("cleanup", "");
@@ -129,7 +130,7 @@ fn cleanup_keeps_the_storage_while_the_live_cluster_still_writes_there() {
 
 #[test]
 fn cleanup_reads_each_cluster_in_its_configured_context() {
-    let sites = TwoSites::after_resume(CONTEXTS);
+    let sites = DeployedSites::after_resume(CONTEXTS);
     sites.eu.put(sites.backup("eu", "old"));
 
     sites.merge("cleanup", "--context eu");
@@ -139,7 +140,7 @@ fn cleanup_reads_each_cluster_in_its_configured_context() {
 
 #[test]
 fn a_site_that_cannot_be_read_does_not_block_the_other() {
-    let sites = TwoSites::after_resume(&CONTEXTS.replace("context: us", "context: missing"));
+    let sites = DeployedSites::after_resume(&CONTEXTS.replace("context: us", "context: missing"));
 
     sites.merge("cleanup", "--context eu");
 
@@ -149,7 +150,7 @@ fn a_site_that_cannot_be_read_does_not_block_the_other() {
 #[test]
 fn a_backup_on_an_identical_storage_proves_only_its_own_site() {
     for contexts in ["", CONTEXTS] {
-        let sites = TwoSites::after_resume(contexts);
+        let sites = DeployedSites::after_resume(contexts);
         sites.eu.put(sites.backup("eu", "old"));
 
         sites.run(0, "plan --stage failback --cluster eu:shop/db --context eu");
@@ -162,7 +163,7 @@ fn a_backup_on_an_identical_storage_proves_only_its_own_site() {
 #[test]
 fn status_shows_backups_only_for_their_own_site() {
     for contexts in ["", CONTEXTS] {
-        let sites = TwoSites::after_failover(contexts);
+        let sites = DeployedSites::after_failover(contexts);
         sites.eu.put(sites.backup("eu", "old"));
 
         let status = sites.json(0, "status --context eu");
@@ -178,7 +179,7 @@ fn status_shows_backups_only_for_their_own_site() {
 #[test]
 fn commands_for_one_cluster_refuse_the_context_of_another() {
     for contexts in ["", CONTEXTS] {
-        let sites = TwoSites::after_failover(contexts);
+        let sites = DeployedSites::after_failover(contexts);
 
         for command in ["verify --test-backup --timeout 0", "backups", "diagnose --no-probe"] {
             let run = sites.run(3, &format!("{command} --cluster us:shop/db --context eu"));
@@ -191,7 +192,7 @@ fn commands_for_one_cluster_refuse_the_context_of_another() {
 
 #[test]
 fn a_configured_context_replaces_the_current_one() {
-    let sites = TwoSites::after_failover(CONTEXTS);
+    let sites = DeployedSites::after_failover(CONTEXTS);
 
     for (code, command) in [
         (0, "backups --cluster us:shop/db"),
@@ -209,7 +210,7 @@ fn a_configured_context_replaces_the_current_one() {
 
 #[test]
 fn preview_compares_each_root_with_its_own_site() {
-    let sites = TwoSites::new(CONTEXTS);
+    let sites = DeployedSites::new(CONTEXTS);
     sites.run(0, "propose --incident outage --storage old");
 
     let one = sites.json(1, "preview --head leeward/outage/protect --context eu");
@@ -223,7 +224,7 @@ fn preview_compares_each_root_with_its_own_site() {
 
 #[test]
 fn read_only_commands_warn_if_the_site_is_ambiguous() {
-    let sites = TwoSites::new("");
+    let sites = DeployedSites::new("");
     sites.run(0, "propose --incident outage --storage old");
 
     let preview = sites.json(1, "preview --head leeward/outage/protect --context eu");
@@ -236,35 +237,30 @@ fn read_only_commands_warn_if_the_site_is_ambiguous() {
 
 #[test]
 fn the_flux_kustomization_identifies_clusters_with_identical_storages() {
-    let sites = TwoSites::new("");
-    let kustomization = |site: &str| {
-        json!({
-            "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
-            "metadata": {"name": "apps", "namespace": "flux-system"},
-            "spec": {"path": site, "sourceRef": {"kind": "GitRepository", "name": "flux-system"}},
-        })
-    };
+    let sites = DeployedSites::new("");
     for site in SITES {
-        sites.world.write(&format!("flux/{site}.yaml"), &serde_yaml::to_string(&kustomization(site)).unwrap());
+        sites
+            .repo
+            .write(&format!("flux/{site}.yaml"), &serde_yaml::to_string(&flux_kustomization("apps", site)).unwrap());
     }
-    sites.world.commit("Deploy with Flux");
-    sites.eu.put(kustomization("eu"));
+    sites.repo.commit("Deploy with Flux");
+    sites.eu.put(flux_kustomization("apps", "eu"));
 
     sites.run(0, "backups --cluster eu:shop/db --context eu");
     sites.run(3, "backups --cluster us:shop/db --context eu");
 
     // A site still counts if its controller is configured in another repository.
-    sites.world.git(&["rm", "-q", "flux/eu.yaml"]);
-    sites.world.commit("Move one Kustomization elsewhere");
+    sites.repo.git(&["rm", "-q", "flux/eu.yaml"]);
+    sites.repo.commit("Move one Kustomization elsewhere");
     sites.run(3, "backups --cluster us:shop/db --context eu");
 }
 
 #[test]
 fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
-    let sites = TwoSites::new("");
-    sites.world.git(&["rm", "-rq", "us"]);
-    sites.world.replace("base/db.yaml", ", namespace: shop", "");
-    sites.world.commit("Leave the namespace to the controller");
+    let sites = DeployedSites::new("");
+    sites.repo.git(&["rm", "-rq", "us"]);
+    sites.repo.replace(MANIFEST, "  namespace: shop\n", "");
+    sites.repo.commit("Leave the namespace to the controller");
 
     assert!(sites.run(0, "").stdout.contains("--cluster -/db"));
     sites.run(0, "plan --storage old --cluster -/db");
@@ -275,26 +271,26 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
 
 #[test]
 fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
-    let sites = TwoSites::after_failover("");
+    let sites = DeployedSites::after_failover("");
     let plan = ["plan", "--stage", "resume", "--cluster", "eu:shop/db", "--confirmed-backup", "new"];
 
-    let run = sites.world.leeward_with(&plan, &[("LEEWARD_CONTEXT", "missing")]);
+    let run = sites.repo.leeward_with(&plan, &[("LEEWARD_CONTEXT", "missing")]);
 
     assert_eq!(run.code, 0, "{run:?}");
 }
 
 #[test]
 fn status_works_with_an_invalid_config() {
-    let sites = TwoSites::after_failover("");
-    sites.world.replace("leeward.yaml", "targets:", "tragets:");
-    sites.world.commit("Mistype a field");
+    let sites = DeployedSites::after_failover("");
+    sites.repo.replace("leeward.yaml", "targets:", "tragets:");
+    sites.repo.commit("Mistype a field");
 
     assert!(sites.run(0, "status --context eu").stdout.contains("context-ignored"));
 }
 
 #[test]
 fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
-    let sites = TwoSites::after_resume(CONTEXTS);
+    let sites = DeployedSites::after_resume(CONTEXTS);
     sites.us.down(true);
 
     assert!(sites.run(4, "plan --stage cleanup --context us").stderr.contains("`us:shop/db`"));
@@ -306,7 +302,7 @@ fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
 #[test]
 fn plan_warns_about_a_context_for_a_mistyped_cluster() {
     for (contexts, warnings) in [(CONTEXTS.to_owned(), 0), (CONTEXTS.replace("'us:", "'usa:"), 1)] {
-        let run = TwoSites::new(&contexts).run(0, "plan --storage old");
+        let run = DeployedSites::new(&contexts).run(0, "plan --storage old");
 
         assert_eq!(run.stdout.matches("context-ignored").count(), warnings, "{run:?}");
     }

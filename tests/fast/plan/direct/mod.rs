@@ -1,25 +1,24 @@
-//! A night without forge and controller: the same change as commands that a person types.
+//! `plan --direct` prints the recovery as `kubectl` commands, for use when the forge or the GitOps controller is down.
 
 mod script;
 
 use serde_json::{Value, json};
 
-use crate::kubernetes::static_api::{backups, path, server};
-use crate::propose::planned_move::block;
-use crate::support::repo::World;
+use crate::support::gitops::build_backup_spec;
+use crate::support::kube_api::{backup_list, pxc_path, serve_json};
+use crate::support::repo::TestRepo;
 
-/// What is planned.
-const PLAN: [&str; 6] = ["--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"];
+const FLAGS: [&str; 6] = ["--storage", "minio-a", "--to", "minio-b", "--cluster", "pxc-a/cluster1"];
 
-/// Returns what a `kubectl patch` of a script lays over an object.
-fn patch(script: &str, object: &str) -> Value {
+/// Returns the patch that the script passes to `kubectl patch` for an object.
+fn extract_patch(script: &str, object: &str) -> Value {
     let line = script.lines().find(|line| line.starts_with(&format!("kubectl patch {object} "))).unwrap();
     let text = line.split_once(" -p '").unwrap().1.rsplit_once('\'').unwrap().0;
     serde_json::from_str(text).unwrap()
 }
 
-/// Applies the steps of a JSON patch that only set values.
-fn applied(mut object: Value, steps: &Value) -> Value {
+/// Applies a JSON patch whose operations only test and set values.
+fn apply_json_patch(mut object: Value, steps: &Value) -> Value {
     for step in steps.as_array().unwrap() {
         let (parent, key) = step["path"].as_str().unwrap().rsplit_once('/').unwrap();
         if step["op"] == "test" {
@@ -33,31 +32,35 @@ fn applied(mut object: Value, steps: &Value) -> Value {
 
 #[test]
 fn the_commands_change_the_cluster_as_the_proposal_does() {
-    let world = World::gitops();
-    let before = json!({"spec": {"backup": block(&world)}});
-    let run = world.leeward(&[&["plan", "--direct"], &PLAN[..]].concat());
-    assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
+    let repo = TestRepo::gitops();
+    let before = json!({"spec": {"backup": build_backup_spec(&repo)}});
+    let run = repo.leeward(&[&["plan", "--direct"], &FLAGS[..]].concat());
+    run.assert_clean_exit();
+
     let flux = "kustomization.kustomize.toolkit.fluxcd.io pxc-a -n flux-system";
-    assert_eq!(patch(&run.stdout, flux)["spec"], json!({"suspend": true}));
-    let live = applied(before, &patch(&run.stdout, "perconaxtradbcluster.pxc.percona.com cluster1 -n pxc-a"));
+    assert_eq!(extract_patch(&run.stdout, flux)["spec"], json!({"suspend": true}));
+    let live =
+        apply_json_patch(before, &extract_patch(&run.stdout, "perconaxtradbcluster.pxc.percona.com cluster1 -n pxc-a"));
 
     let propose = run.stdout.lines().find_map(|line| line.strip_prefix("# leeward ")).unwrap();
-    assert_eq!(world.leeward(&propose.split(' ').collect::<Vec<_>>()).code, 0);
+    repo.leeward(&propose.split(' ').collect::<Vec<_>>()).success();
     let cluster = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "spec": live["spec"],
         "metadata": {"name": "cluster1", "namespace": "pxc-a"}, "status": {"state": "ready"},
     });
-    let answers = [
-        (path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
-        (path("pxc-a", "perconaxtradbclusterbackups", ""), backups(&[])),
+    let responses = [
+        (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
+        (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backup_list(&[])),
     ];
-    let config = server(&world, answers);
-    let look = ["status", "--context", "prod-a", "--kubeconfig", config.to_str().unwrap()];
+    let kubeconfig = serve_json(&repo, responses);
+
+    let status_args = ["status", "--context", "prod-a", "--kubeconfig", kubeconfig.to_str().unwrap()];
     let ahead = "the cluster has the change and Git does not";
-    let status = world.leeward(&look);
+    let status = repo.leeward(&status_args);
     assert!(status.stdout.contains(ahead), "{status:?}");
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/protect"]);
-    assert_eq!(block(&world), live["spec"]["backup"], "the merge changes nothing more");
-    let status = world.leeward(&look);
+
+    repo.fast_forward("leeward/minio-a-1122/protect");
+    assert_eq!(build_backup_spec(&repo), live["spec"]["backup"], "the merge changes nothing more");
+    let status = repo.leeward_details(&status_args);
     assert!(!status.stdout.contains(ahead), "{status:?}");
 }

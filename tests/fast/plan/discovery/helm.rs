@@ -1,4 +1,5 @@
-//! Clusters from Helm and from templates are named, with the file to edit and safe advice.
+//! leeward cannot change clusters that come from Helm charts or templates. It reports them, names the file to edit, and
+//! explains how to edit it safely.
 
 use super::*;
 
@@ -9,79 +10,80 @@ fn helm_release(mut spec: Value) -> Value {
     object("helm.toolkit.fluxcd.io/v2", "HelmRelease", "wiki", &spec)
 }
 
-/// Checks one way to install a chart: alone, beside a manifest, and on a healthy endpoint.
+/// Asserts that leeward points to `file` for the chart that `install` writes with the given values. Checks the chart
+/// alone, beside a plain cluster, and on a healthy endpoint, where no warning is due.
 #[track_caller]
-fn assert_names_values_file(file: &str, install: impl Fn(&World, &Value)) {
-    let world = World::empty();
+fn assert_names_values_file(file: &str, install: impl Fn(&TestRepo, &Value)) {
+    let repo = TestRepo::empty();
     let hint = format!("hint: in `{file}`");
-    install(&world, &json!({"backup": backup(OLD, "wiki")}));
-    let refusal = plan(&world);
+    install(&repo, &json!({"backup": backup(OLD, "wiki")}));
+    let refusal = plan(&repo);
     assert_output(&refusal, 3, &[&hint]);
     assert_output(&refusal, 3, &ADVICE);
 
-    let overview = run(&world, "");
+    let overview = run(&repo, "");
     assert_output(&overview, 0, &[file]);
     assert_succeeds_without(&overview, "No cluster");
 
-    write_root(&world, "orders", &cluster("orders", &backup(OLD, "orders")));
-    assert_output(&plan(&world), 0, &["warning cluster-left-behind", &hint]);
+    write_root(&repo, "orders", &cluster("orders", &backup(OLD, "orders")));
+    assert_output(&plan(&repo), 0, &["warning cluster-left-behind", &hint]);
 
-    install(&world, &json!({"backup": backup(HEALTHY, "wiki")}));
-    assert_succeeds_without(&plan(&world), "cluster-left-behind");
+    install(&repo, &json!({"backup": backup(HEALTHY, "wiki")}));
+    assert_succeeds_without(&plan(&repo), "cluster-left-behind");
 }
 
 #[test]
 fn helm_release_with_a_chart_reference_and_a_variable() {
-    assert_names_values_file("wiki/object.yaml", |world, values| {
+    assert_names_values_file("wiki/object.yaml", |repo, values| {
         let source = json!({"url": "oci://charts.example/pxc-db"});
-        write(world, "chart.yaml", &object("source.toolkit.fluxcd.io/v1", "OCIRepository", "mysql", &source));
+        write(repo, "chart.yaml", &object("source.toolkit.fluxcd.io/v1", "OCIRepository", "mysql", &source));
         let mut release = helm_release(json!({}));
         release["spec"] = json!({"chartRef": {"kind": "OCIRepository", "name": "mysql"}, "values": {"backup": backup("${site}", "wiki")}});
-        write_root(world, "wiki", &release);
+        write_root(repo, "wiki", &release);
         let endpoint = values["backup"]["storages"]["old"]["s3"]["endpointUrl"].as_str().unwrap();
-        write(world, "sync.yaml", &flux("wiki", "wiki", site_variable(endpoint)));
+        write(repo, "sync.yaml", &flux_kustomization("wiki", "wiki", site_variable(endpoint)));
     });
 }
 
 #[test]
 fn helm_release_with_a_config_map() {
-    assert_names_values_file("settings/wiki.yaml", |world, values| {
+    assert_names_values_file("settings/wiki.yaml", |repo, values| {
         write_root(
-            world,
+            repo,
             "wiki",
             &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v", "valuesKey": "k"}]})),
         );
         let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "v"}, "data": {"k": values.to_string()}});
-        write(world, "settings/wiki.yaml", &config);
+        write(repo, "settings/wiki.yaml", &config);
     });
 }
 
 #[test]
 fn helm_release_with_a_generated_config_map() {
-    assert_names_values_file("wiki/mine.yaml", |world, values| {
-        write_root(world, "wiki", &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v"}]})));
-        write(world, "wiki/mine.yaml", values);
+    assert_names_values_file("wiki/mine.yaml", |repo, values| {
+        write_root(repo, "wiki", &helm_release(json!({"valuesFrom": [{"kind": "ConfigMap", "name": "v"}]})));
+        write(repo, "wiki/mine.yaml", values);
         let generator =
             json!({"name": "v", "files": ["values.yaml=mine.yaml"], "options": {"disableNameSuffixHash": true}});
         let kustomization = json!({"namespace": "db", "resources": ["object.yaml"], "configMapGenerator": [generator]});
-        write(world, "wiki/kustomization.yaml", &kustomization);
+        write(repo, "wiki/kustomization.yaml", &kustomization);
     });
 }
 
 #[test]
 fn helm_release_with_an_overlay() {
-    assert_names_values_file("eu/patch.yaml", |world, values| {
-        write_root(world, "wiki", &helm_release(json!({"values": {"backup": backup(OLD, "base")}})));
-        write(world, "eu/patch.yaml", &helm_release(json!({"values": values})));
-        write(world, "eu/kustomization.yaml", &json!({"resources": ["../wiki"], "patches": [{"path": "patch.yaml"}]}));
+    assert_names_values_file("eu/patch.yaml", |repo, values| {
+        write_root(repo, "wiki", &helm_release(json!({"values": {"backup": backup(OLD, "base")}})));
+        write(repo, "eu/patch.yaml", &helm_release(json!({"values": values})));
+        write(repo, "eu/kustomization.yaml", &json!({"resources": ["../wiki"], "patches": [{"path": "patch.yaml"}]}));
     });
 }
 
 #[test]
 fn application_with_inline_values_for_a_fork() {
-    assert_names_values_file("wiki.yaml", |world, values| {
+    assert_names_values_file("wiki.yaml", |repo, values| {
         write(
-            world,
+            repo,
             "wiki.yaml",
             &application("wiki", &json!({"chart": "mysql", "helm": {"values": values.to_string()}}), "eu"),
         );
@@ -90,26 +92,26 @@ fn application_with_inline_values_for_a_fork() {
 
 #[test]
 fn application_set_with_a_values_file() {
-    assert_names_values_file("values/eu.yaml", |world, values| {
+    assert_names_values_file("values/eu.yaml", |repo, values| {
         let source = json!({"chart": "pxc-db", "helm": {"valueFiles": ["$git/values/{{site}}.yaml"]}});
         let generator = json!({"list": {"elements": [{"site": "eu"}]}});
-        write(world, "set.yaml", &application_set(&generator, &application("wiki", &source, "{{site}}")));
-        write(world, "values/eu.yaml", values);
+        write(repo, "set.yaml", &application_set(&generator, &application("wiki", &source, "{{site}}")));
+        write(repo, "values/eu.yaml", values);
     });
 }
 
 #[test]
 fn umbrella_chart_with_an_alias() {
-    assert_names_values_file("wiki/eu.yaml", |world, values| {
+    assert_names_values_file("wiki/eu.yaml", |repo, values| {
         write(
-            world,
+            repo,
             "wiki/Chart.yaml",
             &json!({"name": "wiki", "dependencies": [{"name": "pxc-db", "alias": "mysql"}]}),
         );
-        write(world, "wiki/values.yaml", &json!({"mysql": {"backup": backup(OLD, "default")}}));
-        write(world, "wiki/eu.yaml", &json!({"mysql": values}));
+        write(repo, "wiki/values.yaml", &json!({"mysql": {"backup": backup(OLD, "default")}}));
+        write(repo, "wiki/eu.yaml", &json!({"mysql": values}));
         write(
-            world,
+            repo,
             "app.yaml",
             &application("wiki", &json!({"path": "wiki", "helm": {"valueFiles": ["eu.yaml"]}}), "eu"),
         );
@@ -122,26 +124,26 @@ fn helmfile_and_kustomize_charts() {
         ("helmfile.yaml", json!({"releases": [{"name": "wiki", "chart": "percona/pxc-db", "values": ["v.yaml"]}]})),
         ("kustomization.yaml", json!({"helmCharts": [{"name": "pxc-db", "valuesFile": "v.yaml"}]})),
     ] {
-        assert_names_values_file("wiki/v.yaml", |world, values| {
-            write(world, &format!("wiki/{file}"), &content);
-            write(world, "wiki/v.yaml", values);
+        assert_names_values_file("wiki/v.yaml", |repo, values| {
+            write(repo, &format!("wiki/{file}"), &content);
+            write(repo, "wiki/v.yaml", values);
         });
     }
 }
 
 #[test]
 fn chart_with_a_cluster_template() {
-    assert_names_values_file("wiki/values.yaml", |world, values| {
+    assert_names_values_file("wiki/values.yaml", |repo, values| {
         let template = "{{ if true }}\nkind: PerconaXtraDBCluster\nspec:\n  backup: {{ toYaml .Values.backup | nindent 4 }}\n{{ end }}\n";
-        world.write("wiki/Chart.yaml", "name: wiki\n");
-        world.write("wiki/templates/db.yaml", template);
-        write(world, "wiki/values.yaml", values);
+        repo.write("wiki/Chart.yaml", "name: wiki\n");
+        repo.write("wiki/templates/db.yaml", template);
+        write(repo, "wiki/values.yaml", values);
     });
 }
 
 #[test]
 fn values_without_a_release() {
-    assert_names_values_file("wiki.yaml", |world, values| write(world, "wiki.yaml", values));
+    assert_names_values_file("wiki.yaml", |repo, values| write(repo, "wiki.yaml", values));
 }
 
 #[test]
@@ -158,23 +160,23 @@ fn unreadable_settings_count_as_possibly_affected() {
         ("db.yaml.j2", "kind: PerconaXtraDBCluster\n{% include 'spec' %}\n"),
         ("db.jsonnet", "{ kind: 'PerconaXtraDBCluster' }\n"),
     ] {
-        let world = World::empty();
-        world.write("chart/Chart.yaml", "name: chart\n");
-        world.write(file, text);
-        assert_output(&plan(&world), 3, &["leeward cannot change", file]);
+        let repo = TestRepo::empty();
+        repo.write("chart/Chart.yaml", "name: chart\n");
+        repo.write(file, text);
+        assert_output(&plan(&repo), 3, &["leeward cannot change", file]);
 
-        write_root(&world, "orders", &cluster("orders", &backup(OLD, "orders")));
-        assert_output(&plan(&world), 0, &["possibly still backing up", file]);
+        write_root(&repo, "orders", &cluster("orders", &backup(OLD, "orders")));
+        assert_output(&plan(&repo), 0, &["possibly still backing up", file]);
     }
 }
 
 #[test]
 fn a_leftover_manifest_does_not_hide_a_release() {
-    let world = World::empty();
-    write(&world, "attic/cluster.yaml", &cluster("orders", &backup(OLD, "orders")));
-    write_root(&world, "wiki", &helm_release(json!({"values": {"backup": backup(OLD, "wiki")}})));
+    let repo = TestRepo::empty();
+    write(&repo, "attic/cluster.yaml", &cluster("orders", &backup(OLD, "orders")));
+    write_root(&repo, "wiki", &helm_release(json!({"values": {"backup": backup(OLD, "wiki")}})));
 
     for (flags, code) in [("", 3), ("--create-kustomization", 0), ("--cluster db/wiki-pxc-db", 3)] {
-        assert_output(&run(&world, &format!("plan {FAILOVER} {flags}")), code, &["`db/wiki`", "wiki/object.yaml"]);
+        assert_output(&run(&repo, &format!("plan {FAILOVER} {flags}")), code, &["`db/wiki`", "wiki/object.yaml"]);
     }
 }

@@ -7,7 +7,7 @@ mod shared_folder;
 
 use serde_json::{Value, json};
 
-use crate::support::repo::{Run, World, build};
+use crate::support::repo::{Run, TestRepo, build};
 
 const OLD: &str = "https://old.example";
 const HEALTHY: &str = "https://healthy.example";
@@ -35,12 +35,13 @@ fn cluster(name: &str, backup: &Value) -> Value {
     object("pxc.percona.com/v1", "PerconaXtraDBCluster", name, &json!({"crVersion": "1.19.0", "backup": backup}))
 }
 
-fn flux(name: &str, path: &str, mut spec: Value) -> Value {
+fn flux_kustomization(name: &str, path: &str, mut spec: Value) -> Value {
     spec["path"] = json!(path);
     spec["sourceRef"] = json!({"kind": "GitRepository", "name": "flux-system"});
     object("kustomize.toolkit.fluxcd.io/v1", "Kustomization", name, &spec)
 }
 
+/// Returns the part of a Flux Kustomization's `spec` that defines `${site}`.
 fn site_variable(site: &str) -> Value {
     json!({"postBuild": {"substitute": {"site": site}}})
 }
@@ -59,42 +60,42 @@ fn patch(name: &str, path: &str, value: &Value) -> Value {
     json!({"target": {"name": name}, "patch": json!([{"op": "add", "path": path, "value": value}]).to_string()})
 }
 
-fn write(world: &World, path: &str, value: &Value) {
-    world.write(path, &serde_yaml::to_string(value).unwrap());
+fn write(repo: &TestRepo, path: &str, value: &Value) {
+    repo.write(path, &serde_yaml::to_string(value).unwrap());
 }
 
 /// Writes a kustomization that has one object, in `object.yaml`.
-fn write_root(world: &World, folder: &str, object: &Value) {
-    write(world, &format!("{folder}/object.yaml"), object);
-    world.write(&format!("{folder}/kustomization.yaml"), "resources:\n- object.yaml\n");
+fn write_root(repo: &TestRepo, folder: &str, object: &Value) {
+    write(repo, &format!("{folder}/object.yaml"), object);
+    repo.write(&format!("{folder}/kustomization.yaml"), "resources:\n- object.yaml\n");
 }
 
 /// Returns a repository with the cluster `db/orders` in the root `orders`.
-fn repository(bucket: &str) -> World {
-    let world = World::empty();
-    write_root(&world, "orders", &cluster("orders", &backup(OLD, bucket)));
-    world
+fn repository(bucket: &str) -> TestRepo {
+    let repo = TestRepo::empty();
+    write_root(&repo, "orders", &cluster("orders", &backup(OLD, bucket)));
+    repo
 }
 
 /// Commits the work tree and runs leeward with its default output.
-fn run(world: &World, arguments: &str) -> Run {
-    world.commit("Update");
-    world.run(&["env", "-u", "LEEWARD_DETAILS"], &arguments.split_whitespace().collect::<Vec<_>>(), &[])
+fn run(repo: &TestRepo, arguments: &str) -> Run {
+    repo.commit("Update");
+    repo.leeward(&arguments.split_whitespace().collect::<Vec<_>>())
 }
 
-fn plan(world: &World) -> Run {
-    run(world, &format!("plan {FAILOVER}"))
+fn plan(repo: &TestRepo) -> Run {
+    run(repo, &format!("plan {FAILOVER}"))
 }
 
 /// Proposes a stage of the incident `old-1122` and merges it.
-fn merge_stage(world: &World, stage: &str, flags: &str) {
-    assert_output(&run(world, &format!("propose --stage {stage} {flags}")), 0, &[]);
-    world.git(&["merge", "-q", &format!("leeward/old-1122/{stage}")]);
+fn merge_stage(repo: &TestRepo, stage: &str, flags: &str) {
+    assert_output(&run(repo, &format!("propose --stage {stage} {flags}")), 0, &[]);
+    repo.git(&["merge", "-q", &format!("leeward/old-1122/{stage}")]);
 }
 
 /// Returns the backup settings that the `kustomize` program builds for a folder with one cluster.
-fn built_backup(world: &World, folder: &str) -> Value {
-    serde_yaml::from_str::<Value>(&build(&world.repo().join(folder))).unwrap()["spec"]["backup"].take()
+fn built_backup(repo: &TestRepo, folder: &str) -> Value {
+    serde_yaml::from_str::<Value>(&build(&repo.repo().join(folder))).unwrap()["spec"]["backup"].take()
 }
 
 /// Returns both streams without line wrapping.

@@ -1,98 +1,96 @@
-//! Sites that deploy one folder must not get one backup location.
+//! If several sites deploy one folder, an overlay there would send all their backups to one location. leeward refuses that.
+//! The owner of a folder is the Flux Kustomization or Argo CD Application that deploys it.
 
 use super::*;
-use crate::support::repo::has_program;
 
 const REFUSED: &str = "refused sites-share-location";
 
-fn deploy_on_two_sites(world: &World) {
+fn deploy_on_two_sites(repo: &TestRepo) {
     for site in ["eu", "us"] {
-        write(world, &format!("sites/{site}/orders.yaml"), &flux("orders", "orders", site_variable(site)));
+        write(repo, &format!("sites/{site}/orders.yaml"), &flux_kustomization("orders", "orders", site_variable(site)));
     }
 }
 
 #[test]
 fn refuses_owners_with_identical_names_but_allows_a_buffer() {
-    let world = repository("orders-${site}");
-    deploy_on_two_sites(&world);
+    let repo = repository("orders-${site}");
+    deploy_on_two_sites(&repo);
 
     for selection in ["", "--cluster orders:db/orders", "--action move"] {
-        let run = run(&world, &format!("propose {FAILOVER} {selection}"));
+        let run = run(&repo, &format!("propose {FAILOVER} {selection}"));
         assert_output(&run, 3, &[REFUSED, "sites/eu", "sites/us", "a folder of its own"]);
     }
-    assert_eq!(world.git(&["branch", "--list", "leeward/*"]), "");
-    assert_output(&run(&world, "plan --storage old --action buffer --size 1Gi"), 0, &["root-shared"]);
+    assert_eq!(repo.git(&["branch", "--list", "leeward/*"]), "");
+    assert_output(&run(&repo, "plan --storage old --action buffer --size 1Gi"), 0, &["root-shared"]);
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn refuses_one_owner_that_two_sites_include_until_each_has_a_folder() {
-    if !has_program("refuses_one_owner_that_two_sites_include_until_each_has_a_folder") {
-        return;
-    }
-    let world = repository("orders");
-    write_root(&world, "common", &flux("orders", "orders", json!({})));
+    let repo = repository("orders");
+    write_root(&repo, "common", &flux_kustomization("orders", "orders", json!({})));
     for site in ["eu", "us"] {
-        write(&world, &format!("sites/{site}/kustomization.yaml"), &json!({"resources": ["../../common"]}));
+        write(&repo, &format!("sites/{site}/kustomization.yaml"), &json!({"resources": ["../../common"]}));
     }
-    assert_output(&plan(&world), 3, &[REFUSED, "sites/eu", "sites/us"]);
+    assert_output(&plan(&repo), 3, &[REFUSED, "sites/eu", "sites/us"]);
 
     for site in ["eu", "us"] {
         let kustomization =
             json!({"resources": ["../../common"], "patches": [patch("orders", "/spec/path", &json!(site))]});
-        write(&world, &format!("sites/{site}/kustomization.yaml"), &kustomization);
-        write(&world, &format!("{site}/kustomization.yaml"), &json!({"resources": ["../orders"]}));
+        write(&repo, &format!("sites/{site}/kustomization.yaml"), &kustomization);
+        write(&repo, &format!("{site}/kustomization.yaml"), &json!({"resources": ["../orders"]}));
     }
-    merge_stage(&world, "protect", FAILOVER);
+    merge_stage(&repo, "protect", FAILOVER);
     for name in ["new", "new-binlogs"] {
-        let buckets = ["eu", "us"].map(|site| built_backup(&world, site)["storages"][name]["s3"]["bucket"].take());
+        let buckets = ["eu", "us"].map(|site| built_backup(&repo, site)["storages"][name]["s3"]["bucket"].take());
         assert!(buckets.iter().all(Value::is_string) && buckets[0] != buckets[1], "{buckets:?}");
     }
 }
 
 #[test]
 fn counts_each_bootstrapped_site_once() {
-    let world = repository("orders");
-    write(&world, "common/orders.yaml", &flux("orders", "orders", json!({})));
+    let repo = repository("orders");
+    write(&repo, "common/orders.yaml", &flux_kustomization("orders", "orders", json!({})));
     let bootstrap = |site: &str| {
-        write_root(&world, &format!("{site}/flux-system"), &flux("flux-system", site, json!({})));
-        write(&world, &format!("{site}/apps.yaml"), &flux("apps", "common", json!({})));
+        write_root(&repo, &format!("{site}/flux-system"), &flux_kustomization("flux-system", site, json!({})));
+        write(&repo, &format!("{site}/apps.yaml"), &flux_kustomization("apps", "common", json!({})));
     };
 
     bootstrap("eu");
-    assert_succeeds_without(&plan(&world), "share");
+    assert_succeeds_without(&plan(&repo), "share");
     bootstrap("us");
-    assert_output(&plan(&world), 3, &[REFUSED]);
+    assert_output(&plan(&repo), 3, &[REFUSED]);
 }
 
 #[test]
 fn two_owners_on_one_site_share_only_if_they_create_two_clusters() {
-    let world = repository("orders");
-    write_root(&world, "site/flux-system", &flux("flux-system", "site", json!({})));
-    write(&world, "site/a.yaml", &flux("a", "orders", json!({})));
-    write(&world, "site/b.yaml", &flux("b", "orders", json!({})));
-    assert_succeeds_without(&plan(&world), REFUSED);
+    let repo = repository("orders");
+    write_root(&repo, "site/flux-system", &flux_kustomization("flux-system", "site", json!({})));
+    write(&repo, "site/a.yaml", &flux_kustomization("a", "orders", json!({})));
+    write(&repo, "site/b.yaml", &flux_kustomization("b", "orders", json!({})));
+    assert_succeeds_without(&plan(&repo), REFUSED);
 
     for spec in [json!({"targetNamespace": "other"}), json!({"kubeConfig": {"secretRef": {"name": "us"}}})] {
-        write(&world, "site/b.yaml", &flux("b", "orders", spec));
-        assert_output(&plan(&world), 3, &[REFUSED]);
+        write(&repo, "site/b.yaml", &flux_kustomization("b", "orders", spec));
+        assert_output(&plan(&repo), 3, &[REFUSED]);
     }
 }
 
 #[test]
 fn refuses_two_argo_destinations() {
-    let world = repository("orders");
+    let repo = repository("orders");
     let source = json!({"path": "orders"});
     let applications = ["eu", "us"].map(|site| application(site, &source, &format!("https://{site}.example")));
-    write(&world, "apps.yaml", &json!({"apiVersion": "v1", "kind": "List", "items": applications}));
+    write(&repo, "apps.yaml", &json!({"apiVersion": "v1", "kind": "List", "items": applications}));
 
-    assert_output(&plan(&world), 3, &[REFUSED, "eu.example", "us.example"]);
+    assert_output(&plan(&repo), 3, &[REFUSED, "eu.example", "us.example"]);
 }
 
 #[test]
 fn counts_the_destinations_of_an_application_set() {
-    let world = repository("orders");
-    world.write("sites/eu/config.json", r#"{"server": "eu"}"#);
-    world.write("sites/us/config.json", r#"{"server": "us"}"#);
+    let repo = repository("orders");
+    repo.write("sites/eu/config.json", r#"{"server": "eu"}"#);
+    repo.write("sites/us/config.json", r#"{"server": "us"}"#);
     let list = json!({"list": {"elements": [{"server": "eu", "app": "orders"}, {"server": "us", "app": "web"}]}});
     let directories = json!({"git": {"directories": [{"path": "*"}]}});
 
@@ -106,22 +104,22 @@ fn counts_the_destinations_of_an_application_set() {
         (json!({"matrix": {"generators": [directories, {"clusters": {}}]}}), "{{ .path.path }}", true),
     ] {
         let template = application("app", &json!({"path": path}), "{{server}}");
-        write(&world, "set.yaml", &application_set(&generator, &template));
-        let run = plan(&world);
+        write(&repo, "set.yaml", &application_set(&generator, &template));
+        let run = plan(&repo);
         assert_eq!((output(&run).contains(REFUSED), run.code != 0), (is_shared, is_shared), "{generator}: {run:?}");
     }
 }
 
 #[test]
 fn a_templated_destination_alone_does_not_mean_several_sites() {
-    let world = repository("orders");
+    let repo = repository("orders");
     let template = application("app", &json!({"path": "orders"}), "{{ .server | lower }}");
-    write(&world, "app.yaml", &template);
-    assert_succeeds_without(&plan(&world), REFUSED);
+    write(&repo, "app.yaml", &template);
+    assert_succeeds_without(&plan(&repo), REFUSED);
 
     for (elements, code) in [(json!([{"server": "EU"}]), 0), (json!([{"server": "EU"}, {"server": "US"}]), 3)] {
-        write(&world, "app.yaml", &application_set(&json!({"list": {"elements": elements}}), &template));
-        assert_output(&plan(&world), code, &[]);
+        write(&repo, "app.yaml", &application_set(&json!({"list": {"elements": elements}}), &template));
+        assert_output(&plan(&repo), code, &[]);
     }
 }
 
@@ -131,32 +129,30 @@ fn accepts_a_listed_storage_only_if_a_variable_separates_the_sites() {
         let mut settings = backup(OLD, "orders-${site}");
         settings["pitr"]["enabled"] = json!(false);
         settings["storages"]["spare"] = storage(HEALTHY, bucket);
-        let world = World::empty();
-        write_root(&world, "orders", &cluster("orders", &settings));
-        deploy_on_two_sites(&world);
+        let repo = TestRepo::empty();
+        write_root(&repo, "orders", &cluster("orders", &settings));
+        deploy_on_two_sites(&repo);
 
-        assert_output(&run(&world, "plan --storage old --to spare"), code, &[finding]);
+        assert_output(&run(&repo, "plan --storage old --to spare"), code, &[finding]);
     }
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn a_merged_incident_cannot_resume_but_can_fail_back() {
-    if !has_program("a_merged_incident_cannot_resume_but_can_fail_back") {
-        return;
-    }
-    let world = repository("orders-${site}");
-    write(&world, "sites/eu/orders.yaml", &flux("orders", "orders", site_variable("eu")));
-    merge_stage(&world, "protect", FAILOVER);
-    deploy_on_two_sites(&world);
+    let repo = repository("orders-${site}");
+    write(&repo, "sites/eu/orders.yaml", &flux_kustomization("orders", "orders", site_variable("eu")));
+    merge_stage(&repo, "protect", FAILOVER);
+    deploy_on_two_sites(&repo);
 
-    assert_output(&plan(&world), 0, &["warning sites-share-location"]);
-    assert_output(&run(&world, "propose --stage resume --confirmed-backup one"), 3, &[REFUSED, "--stage failback"]);
+    assert_output(&plan(&repo), 0, &["warning sites-share-location"]);
+    assert_output(&run(&repo, "propose --stage resume --confirmed-backup one"), 3, &[REFUSED, "--stage failback"]);
 
-    merge_stage(&world, "failback", "--confirmed-backup two");
-    let built = built_backup(&world, "orders");
+    merge_stage(&repo, "failback", "--confirmed-backup two");
+    let built = built_backup(&repo, "orders");
     for pointer in ["/schedule", "/pitr", "/storages/old", "/storages/logs"] {
         assert_eq!(built.pointer(pointer), backup(OLD, "orders-${site}").pointer(pointer));
     }
 
-    assert_output(&run(&world, "plan --stage cleanup"), 3, &["backups-not-read", "deployed several times"]);
+    assert_output(&run(&repo, "plan --stage cleanup"), 3, &["backups-not-read", "deployed several times"]);
 }

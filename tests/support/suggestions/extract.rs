@@ -1,0 +1,113 @@
+//! Finds hints, next commands and commands in backticks in leeward's text, Markdown and JSON output.
+
+use std::collections::BTreeSet;
+use std::sync::LazyLock;
+
+use regex::Regex;
+use serde_json::Value;
+
+use crate::support::repo::Run;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum SuggestionKind {
+    /// The step that follows the run.
+    NextCommand,
+    /// A fix for the error that ended the run.
+    ErrorHint,
+    /// A fix for a finding, or a command that a sentence mentions.
+    FindingHint,
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Suggestion {
+    pub(super) kind: SuggestionKind,
+    pub(super) text: String,
+}
+
+pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
+    let mut collector = SuggestionCollector::default();
+
+    for hint in run.stderr.lines().filter_map(|line| line.strip_prefix("hint: ")) {
+        collector.add(SuggestionKind::ErrorHint, hint);
+    }
+    collector.scan_backticks(&run.stderr);
+
+    match serde_json::from_str::<Value>(&run.stdout) {
+        Ok(report) if report.is_object() => collector.scan_json(&report),
+        _ => collector.scan_text(&run.stdout),
+    }
+    collector.suggestions
+}
+
+#[derive(Default)]
+struct SuggestionCollector {
+    suggestions: BTreeSet<Suggestion>,
+}
+
+impl SuggestionCollector {
+    fn add(&mut self, kind: SuggestionKind, text: &str) {
+        self.suggestions.insert(Suggestion { kind, text: text.to_owned() });
+    }
+
+    fn scan_text(&mut self, stdout: &str) {
+        for line in stdout.lines().map(str::trim) {
+            if let Some(hint) = line.strip_prefix("hint: ") {
+                self.add(SuggestionKind::FindingHint, hint);
+            } else if let Some(command) = line.strip_prefix("Next: ").or(line.strip_prefix("next  ")) {
+                self.add(SuggestionKind::NextCommand, command.trim());
+            } else if line.strip_prefix("leeward ").is_some_and(|rest| rest.starts_with(char::is_alphabetic)) {
+                self.add(SuggestionKind::NextCommand, line);
+            }
+        }
+
+        // Long commands, and lists of commands, are printed below the label.
+        if let Some((_, commands)) = stdout.split_once("Next:\n") {
+            for command in commands.lines().map(str::trim).filter(|line| line.starts_with(char::is_alphabetic)) {
+                self.add(SuggestionKind::NextCommand, command);
+            }
+        }
+
+        self.scan_backticks(stdout);
+    }
+
+    fn scan_json(&mut self, value: &Value) {
+        match value {
+            Value::Object(fields) => {
+                for (name, field) in fields {
+                    match (name.as_str(), field.as_str()) {
+                        ("hint", Some(text)) if value["kind"] == "Failure" => self.add(SuggestionKind::ErrorHint, text),
+                        ("hint", Some(text)) => self.add(SuggestionKind::FindingHint, text),
+                        ("next", Some(text)) if text.contains(' ') => self.add(SuggestionKind::NextCommand, text),
+                        _ => self.scan_json(field),
+                    }
+                }
+            }
+            Value::Array(items) => items.iter().for_each(|item| self.scan_json(item)),
+            Value::String(text) => self.scan_backticks(text),
+            _ => {}
+        }
+    }
+
+    fn scan_backticks(&mut self, text: &str) {
+        static QUOTED_COMMAND: LazyLock<Regex> =
+            LazyLock::new(|| Regex::new(r"(hint: |Next: )?`((?:leeward|git|kubectl|--)[ a-z][^`]+)`").unwrap());
+
+        if !text.contains('`') {
+            return;
+        }
+
+        let unwrapped = text.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
+        for captures in QUOTED_COMMAND.captures_iter(&unwrapped) {
+            let label = captures.get(1).map_or("", |label| label.as_str());
+            // Markdown tables escape pipes.
+            let command = captures[2].replace("\\|", "|");
+
+            // Outside a hint, a flag is only mentioned and not suggested.
+            if command.starts_with("--") && label != "hint: " {
+                continue;
+            }
+            let kind = if label == "Next: " { SuggestionKind::NextCommand } else { SuggestionKind::FindingHint };
+            self.add(kind, &command);
+        }
+    }
+}
