@@ -1,6 +1,6 @@
 //! Assertions for commands that leeward refuses to carry out.
 
-pub(crate) use crate::support::gitops::{FAILOVER, failover}; // MOVED
+pub(crate) use crate::support::gitops::FAILOVER; // MOVED
 use crate::support::repo::{Run, TestRepo};
 
 impl TestRepo {

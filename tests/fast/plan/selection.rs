@@ -66,7 +66,16 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
     repo.commit("a patch of the controller");
 
     let before = repo.snapshot();
-    let run = repo.leeward(&["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--reason", "disk's gone"]);
+    let run = repo.leeward_details(&[
+        "propose",
+        "--all",
+        "--storage",
+        "minio-a",
+        "--to",
+        "minio-b",
+        "--reason",
+        "disk's gone",
+    ]);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
         run.stdout.starts_with("Refused, nothing was changed: ") && run.stdout.contains("/cluster1: refused\n"),

@@ -154,7 +154,7 @@ fn later_stages_fit_the_overlay_to_edited_schedules() {
         sites.propose_and_merge(FAILOVER);
         sites.propose_and_merge(RESUME);
         insert_first_schedule(&sites);
-        sites.edit(MANIFEST, "keep: 5", "keep: 30");
+        sites.edit(MANIFEST, "keep: 3", "keep: 30");
 
         sites.propose_and_merge(stage);
 
@@ -239,7 +239,7 @@ fn flux_variables_are_kept_or_reported_as_replaced() {
                 // Cleanup can edit the base only if no other site includes it.
                 sites.unshare_base("us");
             }
-            sites.edit(MANIFEST, "keep: 5", retention);
+            sites.edit(MANIFEST, "keep: 3", retention);
             sites.edit(MANIFEST, "enabled: true", "enabled: ${PITR}");
             sites.edit(MANIFEST, "storageName: old-binlogs", "storageName: ${LOGS}");
             sites.edit(MANIFEST, "      old:\n", "      old:\n        nodeSelector: {pool: '${POOL}'}\n");

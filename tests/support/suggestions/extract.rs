@@ -39,6 +39,11 @@ pub(super) fn extract_suggestions(run: &Run) -> BTreeSet<Suggestion> {
     collector.suggestions
 }
 
+/// Tells a command from the output of `--version`, and from a sentence that starts with "leeward" and quotes a name.
+fn is_leeward_command(line: &str) -> bool {
+    line.strip_prefix("leeward ").is_some_and(|rest| rest.starts_with(char::is_alphabetic) && !rest.contains('`'))
+}
+
 #[derive(Default)]
 struct SuggestionCollector {
     suggestions: BTreeSet<Suggestion>,
@@ -55,7 +60,7 @@ impl SuggestionCollector {
                 self.add(SuggestionKind::FindingHint, hint);
             } else if let Some(command) = line.strip_prefix("Next: ").or(line.strip_prefix("next  ")) {
                 self.add(SuggestionKind::NextCommand, command.trim());
-            } else if line.strip_prefix("leeward ").is_some_and(|rest| rest.starts_with(char::is_alphabetic)) {
+            } else if is_leeward_command(line) {
                 self.add(SuggestionKind::NextCommand, line);
             }
         }

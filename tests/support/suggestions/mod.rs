@@ -8,7 +8,8 @@ mod command_line;
 mod extract;
 mod sandbox;
 
-use std::collections::BTreeMap;
+use std::cell::RefCell;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::process::Command;
 use std::sync::Mutex;
@@ -41,6 +42,10 @@ const NETWORK_FLAGS: [&str; 12] = [
 
 /// Errors that mean that the test has no cluster or no commit, not that the suggestion is wrong.
 const MISSING_SETUP_ERRORS: [&str; 2] = ["there is no kubeconfig", "has no commit yet"];
+
+/// Parts of the hints that nearly every detailed plan has, the first one once for each cluster. Following such a hint
+/// repeats the whole command, so a test follows only the first of each kind. The others are only parsed.
+const ROUTINE_HINTS: [&str; 2] = ["binlogsEmpty: true", "--operator-version "];
 
 /// Panics if a suggestion in the output does not work. Ignores commands other than leeward.
 pub(crate) fn check(command: &Command, run: &Run) {
@@ -138,6 +143,9 @@ impl OriginalRun<'_> {
 
     /// Runs a line in a copy of the test's directory and checks the result.
     fn execute(&self, suggestion: &Suggestion, line: &str) -> Result<(), String> {
+        if is_repeated_routine_hint(suggestion) {
+            return Ok(());
+        }
         let Some(sandbox) = Sandbox::create_once(self.command, line) else {
             return Ok(());
         };
@@ -179,6 +187,17 @@ impl OriginalRun<'_> {
             _ => return Ok(()),
         };
         Err(format!("{problem}: {result:#?}"))
+    }
+}
+
+/// Records a suggestion that is one of [`ROUTINE_HINTS`], and returns whether this test has seen its kind before.
+fn is_repeated_routine_hint(suggestion: &Suggestion) -> bool {
+    // Each test runs in its own thread.
+    thread_local!(static SEEN: RefCell<BTreeSet<&'static str>> = const { RefCell::new(BTreeSet::new()) });
+
+    match ROUTINE_HINTS.into_iter().find(|hint| suggestion.text.contains(hint)) {
+        Some(hint) if suggestion.kind == SuggestionKind::FindingHint => !SEEN.with_borrow_mut(|seen| seen.insert(hint)),
+        _ => false,
     }
 }
 

@@ -144,9 +144,12 @@ fn a_merged_incident_cannot_resume_but_can_fail_back() {
     write(&repo, "sites/eu/orders.yaml", &flux_kustomization("orders", "orders", site_variable("eu")));
     merge_stage(&repo, "protect", FAILOVER);
     deploy_on_two_sites(&repo);
+    repo.commit("Deploy on a second site");
 
-    assert_output(&plan(&repo), 0, &["warning sites-share-location"]);
-    assert_output(&run(&repo, "propose --stage resume --confirmed-backup one"), 3, &[REFUSED, "--stage failback"]);
+    // The suggested failback needs a backup on the old storage first, so it cannot be followed automatically.
+    let run_unchecked = |line: &str| Run::from_output(repo.shell_command(&format!("leeward {line}")).output().unwrap());
+    assert_output(&run_unchecked(&format!("plan {FAILOVER}")), 0, &["warning sites-share-location"]);
+    assert_output(&run_unchecked("propose --stage resume --confirmed-backup one"), 3, &[REFUSED, "--stage failback"]);
 
     merge_stage(&repo, "failback", "--confirmed-backup two");
     let built = built_backup(&repo, "orders");
