@@ -81,7 +81,7 @@ impl LiveSide {
             changed.iter().map(|one| &one.deployed).zip(&controllers).collect();
         let shared = Shared::of(&applied, &live, &options);
         let roots =
-            halves(&applied, |(deployed, controller)| preview_among(deployed, controller, &live, (&options, &shared)));
+            halves(&applied, |(deployed, controller)| preview_among(deployed, controller, &live, &options, &shared));
         // The program ends with its answer: freeing each value of each object would take a tenth of the run.
         std::mem::forget(shared);
         std::mem::forget((changed, controllers, live));

@@ -1,69 +1,45 @@
-//! The preview: Git before, Git after and the live objects → what the controller will do to the live cluster.
+//! Predicts how Flux or Argo CD will change a cluster when a change in Git is merged.
 //!
-//! Three differences that are never mixed: *intended* (Git before → Git after), *drift* (Git before → live), *effective*
-//! (live → live after the controller applied Git after). Must know no cluster: what was read comes in as
-//! [`crate::model::live::Live`]; must never hand on the value of a Secret.
+//! A *root* is a folder that a controller deploys. The *base* and *head* commits are the states of Git before and after
+//! the change. For each object in a root, the preview reports three separate differences:
+//!
+//! | Difference | From | To |
+//! |---|---|---|
+//! | intended | base commit | head commit |
+//! | drift | base commit | live object |
+//! | effective | live object | live object after the controller has applied the head commit |
+//!
+//! This module does no I/O: callers pass the cluster's state as [`crate::model::live::Live`]. Secrets in the results
+//! are redacted. The entry point is [`preview`].
 
-mod applied;
-mod apply;
-mod argo_map;
+mod api_server;
 mod argocd;
-mod asked;
-mod beside;
-mod builtin;
-mod case;
 mod context;
 mod controller;
-mod create;
-mod crosscheck;
-mod desired;
-mod difference;
-mod drift;
-mod dry_run;
-mod field;
+mod diff;
 mod flux;
-mod follow;
 mod identity;
-mod ignored;
-mod immutable;
-mod managers;
-mod merge;
-mod moved;
-mod nulls;
+mod input;
 mod object;
-mod origin;
 mod outcome;
-mod owner;
-mod place;
-mod prune;
-mod reach;
+mod phrases;
 mod redaction;
-mod refusal;
 mod root;
 pub mod schema;
-mod selector;
-mod sentences;
-mod settings;
-mod settings_argo;
-mod settings_flux;
 mod shared;
-mod strip;
-mod tracking;
-mod transform;
-mod undeclared;
-mod variables;
-mod window;
 
 #[cfg(test)]
-mod laws;
+mod fixtures;
+#[cfg(test)]
+mod properties;
 #[cfg(test)]
 mod tests;
 
-pub use asked::{ApplyMethod, Deployed, Merged, Options, SecretReading};
-pub use beside::beside_wanted;
+pub use controller::namespaces::placed;
+pub use controller::related::beside_wanted;
+pub use controller::target::is_elsewhere;
 pub use controller::{RootController, controller, controllers_wanted};
+pub use input::{ApplyMethod, Deployed, Merged, Options, SecretReading};
 pub use outcome::{Action, Basis, Change, ObjectPreview, RootPreview, Unsure};
-pub use place::placed;
-pub use reach::is_elsewhere;
 pub use root::{objects_sent, objects_wanted, preview, preview_among};
 pub use shared::Shared;

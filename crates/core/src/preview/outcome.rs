@@ -1,48 +1,46 @@
-//! What a preview says: of each object its three differences, what happens to it and what that rests on; of a root how it is
-//! applied. Read by reports and by programs: the names of its fields are a contract.
+//! The result of a preview. These types are serialized as JSON output, so their field names must stay stable.
 
 use serde::Serialize;
 use serde_json::Value;
 
-use super::asked::ApplyMethod;
+use super::input::ApplyMethod;
 use crate::model::finding::Finding;
 use crate::model::live::Trouble;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 
-/// What happens to an object.
+/// The effect of the merge on an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
+// RENAME: ObjectAction
 pub enum Action {
-    /// It is made.
     Create,
     Change,
-    /// It goes.
     Delete,
-    /// It stays as it is.
     Unchanged,
-    /// What happens is not known; `trouble` says why.
+    /// The effect is unknown. The object's `trouble` field has the reason.
     CannotTell,
 }
 
-/// What an effective difference rests on.
+/// The evidence for an object's effective changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Basis {
-    /// Computed here from what was read.
+    /// Computed by leeward from the live object.
     Predicted,
-    /// The API server's dry run answered: where it differed from what was computed, its answer counts.
+    /// Confirmed or corrected by a dry run on the API server.
     ServerVerified,
-    /// Neither.
+    /// No prediction was possible.
     Nothing,
 }
 
-/// A field that differs. Lists are one field: their parts have no address that stays.
+/// A field that differs. A list counts as one field, because its items have no stable path.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+// RENAME: FieldChange
 pub struct Change {
     /// RFC 6901 pointer to the field.
     pub pointer: String,
-    /// The same for people: `spec.backup.storages.minio-b`.
+    /// The path for display, such as `spec.backup.storages.minio-b`.
     pub path: String,
     /// The value before; `None` where there was none. Masked where it could be a secret.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -55,89 +53,89 @@ pub struct Change {
     pub by: Option<String>,
 }
 
-/// A part of an object about which the preview does not know what happens.
+/// A field whose outcome cannot be predicted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// RENAME: UnsureField
 pub struct Unsure {
     /// RFC 6901 pointer to the field.
     pub pointer: String,
-    /// The same for people.
+    /// The path for display.
     pub path: String,
     pub why: String,
 }
 
-/// What happens to one object.
+/// The preview of one object.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct ObjectPreview {
-    /// Which object, its namespace filled in.
+    /// The object's ID, with its namespace resolved.
     pub id: ObjectId,
-    /// What happens.
     pub action: Action,
-    /// Why nothing can be told, or what went wrong beside an answer (a dry run that failed).
+    /// Why the action is unknown, or an error that did not prevent the prediction, such as a failed dry run.
     pub trouble: Option<Trouble>,
-    /// What `effective` rests on.
     pub basis: Basis,
-    /// Git before → Git after.
+    /// Changes from the base commit to the head commit.
     pub intended: Vec<Change>,
-    /// Git before → live, defaults and what the operator writes aside.
+    /// Changes from the base commit to the live object, except defaults and fields that operators add.
     pub drift: Vec<Change>,
-    /// Live → live after the controller applied Git after.
+    /// Changes to the live object when the controller applies the head commit.
     pub effective: Vec<Change>,
-    /// What is not known inside an object of which the rest is.
     pub unsure: Vec<Unsure>,
-    /// What the approver has to know.
+    /// Notes and warnings for the reviewer.
     pub findings: Vec<Finding>,
 }
 
 impl Change {
-    /// Returns the field as one of which nobody knows what happens.
-    pub(super) fn unsure(self, why: &str) -> Unsure {
+    /// Converts a change that may not happen.
+    // RENAME: into_unsure
+    pub(crate) fn unsure(self, why: &str) -> Unsure {
         Unsure { pointer: self.pointer, path: self.path, why: why.to_owned() }
     }
 
-    /// Returns what is said of the change, its values aside.
+    /// Returns the strings to redact, apart from the two values.
+    // RENAME: texts_mut
     pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         [&mut self.pointer, &mut self.path].into_iter().chain(&mut self.by)
     }
 }
 
 impl ObjectPreview {
+    // RENAME: changes_mut
     pub fn changes(&mut self) -> impl Iterator<Item = &mut Change> {
         self.intended.iter_mut().chain(&mut self.drift).chain(&mut self.effective)
     }
 
-    /// Returns what is said of the object, its changes aside.
+    /// Returns the strings to redact, apart from those in changes.
+    // RENAME: texts_mut
     pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        let unsure = self.unsure.iter_mut().flat_map(|one| [&mut one.pointer, &mut one.path, &mut one.why]);
+        let unsure = self.unsure.iter_mut().flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.why]);
         let findings = self.findings.iter_mut().flat_map(Finding::texts);
         self.trouble.iter_mut().flat_map(Trouble::texts).chain(unsure).chain(findings)
     }
 }
 
-/// What happens to the objects of one root.
+/// The preview of one root.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct RootPreview {
-    /// The root.
     pub path: RepoPath,
     /// How its controller applies it.
     #[serde(rename = "engine")]
     pub method: ApplyMethod,
-    /// How that was found.
+    /// How the controller was identified, for display.
     pub why: String,
-    /// The controller's object: `Kustomization flux-system/pxc`.
+    /// The Kustomization or Application that deploys the root, such as `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
-    /// Why what applies it is not known: its live object, whose settings are then those of Git or nobody's, or another that
-    /// says what is applied, how and when.
+    /// Why the live owner, or a related object such as its source or project, was not read.
     pub trouble: Option<Trouble>,
-    /// What the approver has to know of the whole root: suspended, pruning off, settings that are not modelled.
+    /// Notes and warnings about the whole root, such as a suspended owner or settings that leeward does not evaluate.
     pub findings: Vec<Finding>,
-    /// One entry an object of Git before or Git after, or of the controller's inventory where it is to be pruned.
+    /// The objects of both commits, and those that remain only in the controller's inventory.
     pub objects: Vec<ObjectPreview>,
 }
 
 impl RootPreview {
-    /// Returns whether a read that was needed failed.
+    /// Returns whether a required read failed.
     pub fn has_failure(&self) -> bool {
-        let troubles = self.objects.iter().filter_map(|object| object.trouble.as_ref());
-        troubles.chain(&self.trouble).any(|trouble| trouble.reason.is_failure())
+        let errors = self.objects.iter().filter_map(|object| object.trouble.as_ref());
+        errors.chain(&self.trouble).any(|error| error.reason.is_failure())
     }
 }

@@ -1,75 +1,81 @@
-//! Takes every secret out of what the preview hands on: values of Secrets are redacted whole, everything else by what any
-//! object holds. The last step. Must never be left out for a field because of where it stands.
+//! Removes secrets from a preview, as its last step.
+//!
+//! The values of Secrets are replaced entirely. All other values and messages are searched for the secrets that any
+//! object in the run contains.
 
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::Value;
 use sha2::Sha256;
 
-use super::field::within;
-use super::sentences;
+use super::diff::field_path::within;
+use super::phrases;
 use super::{Change, ObjectPreview, SecretReading};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 use crate::redact::{REDACTED, Redactor};
 
-pub(super) struct Mask {
+pub(crate) struct PreviewRedactor {
     redactor: Redactor,
-    /// The key of this run's digests, if changed values may be told apart.
+    /// The HMAC key of this run, if secret values are shown as digests.
     key: Option<Vec<u8>>,
 }
 
-impl Mask {
-    /// Returns the mask for everything that objects hold; all of them count for all texts.
-    pub(super) fn of<'a>(objects: impl Iterator<Item = &'a Value>, secrets: &SecretReading) -> Self {
+impl PreviewRedactor {
+    /// Collects the secrets in `objects`.
+    // RENAME: from_objects
+    pub(crate) fn of<'a>(objects: impl Iterator<Item = &'a Value>, secrets: &SecretReading) -> Self {
         let key = if let SecretReading::KeyedDigest(key) = secrets { Some(key.clone()) } else { None };
         Self { redactor: Redactor::of(objects), key }
     }
 
-    /// Redacts what leeward says: its own words are no secrets.
-    pub(super) fn texts<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
-        texts.for_each(|text| *text = self.redactor.sentence(text, sentences::ALL));
+    /// Redacts messages, but keeps leeward's fixed phrases readable.
+    // RENAME: redact_messages
+    pub(crate) fn texts<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
+        texts.for_each(|text| *text = self.redactor.sentence(text, phrases::ALL));
     }
 
-    pub(super) fn findings(&self, findings: &mut [Finding]) {
+    // RENAME: redact_findings
+    pub(crate) fn findings(&self, findings: &mut [Finding]) {
         self.texts(findings.iter_mut().flat_map(Finding::texts));
     }
 
-    /// Redacts all that is said of one object.
-    pub(super) fn object(&self, object: &mut ObjectPreview) {
+    // RENAME: redact_object
+    pub(crate) fn object(&self, object: &mut ObjectPreview) {
         let id = object.id.clone();
         object.changes().for_each(|change| self.change(&id, change));
         self.texts(object.texts());
     }
 
-    /// Redacts one change of an object; if that hides that anything changes, the two sides are told apart.
-    pub(super) fn change(&self, id: &ObjectId, change: &mut Change) {
-        let is_held = is_secret_field(id, &change.pointer);
+    /// Redacts a change. If both sides then look the same, they are labelled `(before)` and `(after)`.
+    // RENAME: redact_change
+    pub(crate) fn change(&self, id: &ObjectId, change: &mut Change) {
+        let is_secret = is_secret_field(id, &change.pointer);
         let is_changed = change.before != change.after;
         for value in [&mut change.before, &mut change.after].into_iter().flatten() {
-            *value = if is_held { self.whole(value) } else { self.redactor.value(value) };
+            *value = if is_secret { self.redact_entirely(value) } else { self.redactor.value(value) };
         }
         if is_changed && change.before.is_some() && change.before == change.after {
-            tell_apart(&mut change.before, "before");
-            tell_apart(&mut change.after, "after");
+            label_redacted(&mut change.before, "before");
+            label_redacted(&mut change.after, "after");
         }
         change.texts().for_each(|text| *text = self.redactor.text(text));
     }
 
     /// Redacts every text and number in a value of a Secret.
-    fn whole(&self, value: &Value) -> Value {
+    fn redact_entirely(&self, value: &Value) -> Value {
         match value {
             Value::Null | Value::Bool(_) => value.clone(),
-            Value::Array(items) => items.iter().map(|item| self.whole(item)).collect(),
+            Value::Array(items) => items.iter().map(|item| self.redact_entirely(item)).collect(),
             Value::Object(fields) => {
-                Value::Object(fields.iter().map(|(key, value)| (key.clone(), self.whole(value))).collect())
+                Value::Object(fields.iter().map(|(key, value)| (key.clone(), self.redact_entirely(value))).collect())
             }
-            Value::String(text) => self.stand_in(text).into(),
-            Value::Number(number) => self.stand_in(&number.to_string()).into(),
+            Value::String(text) => self.placeholder(text).into(),
+            Value::Number(number) => self.placeholder(&number.to_string()).into(),
         }
     }
 
-    /// Returns what stands for one secret: with this run's digest, if that was asked for.
-    fn stand_in(&self, text: &str) -> String {
+    /// Returns `***`, followed by a short digest of `text` if there is a key.
+    fn placeholder(&self, text: &str) -> String {
         let Some(key) = &self.key else { return REDACTED.to_owned() };
         let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("any length is a key");
         mac.update(text.as_bytes());
@@ -79,8 +85,8 @@ impl Mask {
     }
 }
 
-/// Marks what was redacted in a value, so that a change can be seen.
-fn tell_apart(value: &mut Option<Value>, side: &str) {
+/// Appends `side` to every redacted string in a value.
+fn label_redacted(value: &mut Option<Value>, side: &str) {
     fn walk(value: &mut Value, side: &str) {
         match value {
             Value::String(text) if text.contains(REDACTED) => *text = format!("{text} ({side})"),
@@ -94,14 +100,16 @@ fn tell_apart(value: &mut Option<Value>, side: &str) {
     }
 }
 
-/// Returns whether a field holds values of a Secret, there or once it is made.
+/// Returns whether a field holds the data of a Secret, or of a template for one.
 fn is_secret_field(id: &ObjectId, pointer: &str) -> bool {
-    let any = |outer: &[&str]| outer.iter().any(|outer| within(pointer, outer) || within(outer, pointer));
+    let overlaps_any = |outer: &[&str]| outer.iter().any(|outer| within(pointer, outer) || within(outer, pointer));
     match (id.group.as_str(), id.kind.as_str()) {
-        _ if id.is_secret() => any(&["/data", "/stringData"]) || pointer.is_empty(),
-        ("external-secrets.io", _) => any(&["/spec/target/template/data"]) && within(pointer, "/spec/target/template"),
+        _ if id.is_secret() => overlaps_any(&["/data", "/stringData"]) || pointer.is_empty(),
+        ("external-secrets.io", _) => {
+            overlaps_any(&["/spec/target/template/data"]) && within(pointer, "/spec/target/template")
+        }
         ("bitnami.com", "SealedSecret") => {
-            any(&["/spec/template/data", "/spec/template/stringData"]) && within(pointer, "/spec/template")
+            overlaps_any(&["/spec/template/data", "/spec/template/stringData"]) && within(pointer, "/spec/template")
         }
         _ => false,
     }
@@ -114,21 +122,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_word_of_ours_stays_and_the_same_word_of_others_goes() {
+    fn redacts_a_secret_word_everywhere_except_in_fixed_phrases() {
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"a": "change", "b": "x moves"}});
-        let mask = Mask::of([&secret].into_iter(), &SecretReading::NotRead);
-        for (fact, shown) in [
+        let redactor = PreviewRedactor::of([&secret].into_iter(), &SecretReading::NotRead);
+        for (message, expected) in [
             (
                 "`spec.change` will not change: another field manager owns it",
                 "`spec.***` will not change: another field manager owns it",
             ),
             ("change: change", "***: ***"),
-            // A word that only ends in ours is somebody's.
+            // A secret that only partly overlaps a fixed phrase is redacted.
             ("x moves to the root `a`", "*** to the root `a`"),
         ] {
-            let mut findings = [Finding::note("x", fact)];
-            mask.findings(&mut findings);
-            assert_eq!(findings[0].fact, shown);
+            let mut findings = [Finding::note("x", message)];
+            redactor.findings(&mut findings);
+            assert_eq!(findings[0].fact, expected);
         }
     }
 }

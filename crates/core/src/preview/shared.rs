@@ -1,61 +1,68 @@
-//! What all roots of a run have in common, made once: the schemas of their kinds, and what must not be said.
-//! Made by the glue before the first root, asked for every object. Must hold the secrets of every root: an object of one
-//! may name what another keeps secret.
+//! Data that is computed once for all roots of a preview: schemas, and the secrets to redact.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::Options;
-use super::moved::Root;
-use super::redaction::Mask;
+use super::redaction::PreviewRedactor;
 use super::schema::Schema;
+use super::{Deployed, Options, RootController};
 use crate::model::live::{Live, Reading};
 use crate::model::object::ObjectId;
 
-/// What tells kinds apart: group, version, kind.
-type Kind = (String, String, String);
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SchemaKey {
+    api_version: String,
+    kind: String,
+}
 
-/// What all roots of a run have in common.
+/// A root and the controller that applies it.
+#[derive(Clone, Copy)]
+pub(crate) struct ControlledRoot<'a> {
+    pub(crate) root: &'a Deployed,
+    pub(crate) controller: &'a RootController,
+}
+
+/// The data that all roots of a preview share.
+// RENAME: SharedPreviewData
 pub struct Shared<'a> {
-    /// What is known of each kind.
-    schemas: BTreeMap<Kind, Schema>,
-    /// What must not be said.
-    pub(super) mask: Mask,
-    /// All roots, each with who applies it.
-    pub(super) roots: &'a [Root<'a>],
+    schemas: BTreeMap<SchemaKey, Schema>,
+    /// Knows the secrets of all roots, because an object in one root can repeat a secret from another.
+    pub(crate) redactor: PreviewRedactor,
+    pub(crate) roots: Vec<ControlledRoot<'a>>,
 }
 
 impl<'a> Shared<'a> {
-    /// Returns what these roots have in common; each comes with who applies it.
-    pub fn of(roots: &'a [Root<'a>], live: &Live, options: &Options) -> Self {
-        let answers = live.dry_runs.values().filter_map(|answer| answer.as_ref().ok());
-        let found = live.objects.values().filter_map(Reading::found);
+    // RENAME: new
+    pub fn of(roots: &[(&'a Deployed, &'a RootController)], live: &Live, options: &Options) -> Self {
+        let dry_run_results = live.dry_runs.values().filter_map(|answer| answer.as_ref().ok());
+        let live_objects = live.objects.values().filter_map(Reading::found);
         let in_git = || roots.iter().flat_map(|(root, _)| root.before.iter().chain(&root.after));
         let values = in_git().map(|object| &object.value);
-        let mask = Mask::of(values.chain(found).chain(answers), &options.secrets);
-        let mut schemas: BTreeMap<Kind, Schema> = BTreeMap::new();
+        let redactor = PreviewRedactor::of(values.chain(live_objects).chain(dry_run_results), &options.secrets);
+
+        let mut schemas: BTreeMap<SchemaKey, Schema> = BTreeMap::new();
         for id in in_git().map(|object| &object.id).chain(live.objects.keys()) {
-            schemas.entry(kind(id)).or_insert_with(|| schema(id, live, options));
+            schemas.entry(schema_key(id)).or_insert_with(|| load_schema(id, live, options));
         }
-        Self { schemas, mask, roots }
+        let roots = roots.iter().map(|&(root, controller)| ControlledRoot { root, controller }).collect();
+        Self { schemas, redactor, roots }
     }
 
-    /// Returns what is known of an object's kind.
-    pub(super) fn schema(&self, id: &ObjectId) -> Schema {
-        self.schemas.get(&kind(id)).cloned().unwrap_or_else(Schema::unknown)
+    /// Returns the schema of an object's kind.
+    pub(crate) fn schema(&self, id: &ObjectId) -> Schema {
+        self.schemas.get(&schema_key(id)).cloned().unwrap_or_else(Schema::unknown)
     }
 }
 
-/// Returns what tells the kind of an object apart.
-fn kind(id: &ObjectId) -> Kind {
-    (id.group.clone(), id.version.clone(), id.kind.clone())
+fn schema_key(id: &ObjectId) -> SchemaKey {
+    SchemaKey { api_version: id.api_version(), kind: id.kind.clone() }
 }
 
-/// Returns what is known of an object's kind: from the cluster, else from the embedded tables.
-fn schema(id: &ObjectId, live: &Live, options: &Options) -> Schema {
+/// Prefers the cluster's OpenAPI document to the embedded schemas.
+fn load_schema(id: &ObjectId, live: &Live, options: &Options) -> Schema {
     let document: Option<&Value> = live.documents.get(&id.api_version());
-    let of_cluster = document.and_then(|document| Schema::of_document(document, id));
+    let from_cluster = document.and_then(|document| Schema::of_document(document, id));
     let embedded = || Schema::embedded(id, options.operator.as_deref());
-    of_cluster.or_else(embedded).unwrap_or_else(Schema::unknown)
+    from_cluster.or_else(embedded).unwrap_or_else(Schema::unknown)
 }

@@ -1,4 +1,4 @@
-//! How a secret may be written in a text, and how to read a text in which it may be.
+//! Encodes secrets and decodes text, so that a secret is also found when it is escaped, URL-encoded or in base64.
 
 use std::iter::once;
 
@@ -9,9 +9,9 @@ use serde_json::Value;
 use super::MIN_LENGTH;
 use crate::model::percent;
 
-/// How often a text may have been encoded: an address inside an address, a body inside an error.
-const LAYERS: usize = 3;
-/// Escapes of JSON and HTML for the characters that keys have.
+/// The most layers of encoding to remove. Layers add up when, for example, a URL is a parameter of another URL.
+const MAX_LAYERS: usize = 3;
+/// JSON and HTML escapes of the characters that are common in access keys.
 const ESCAPES: [(&str, &str); 12] = [
     ("\\/", "/"),
     ("\\u002b", "+"),
@@ -27,15 +27,18 @@ const ESCAPES: [(&str, &str); 12] = [
     ("&amp;", "&"),
 ];
 
-/// Returns a secret as it may be written: plain, quoted, line by line, in a URL, in base64.
+/// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded and in base64.
 pub(super) fn encodings(secret: &str) -> Vec<String> {
-    let url = percent::segment(secret);
-    let lower = url.split('%').enumerate().map(|(number, part)| match part.split_at_checked(2) {
-        Some((code, rest)) if number > 0 => format!("%{}{rest}", code.to_lowercase()),
-        _ => part.to_owned(),
-    });
+    let url_encoded = percent::segment(secret);
+    let with_lowercase_escapes =
+        url_encoded.split('%').enumerate().map(|(index, part)| match part.split_at_checked(2) {
+            Some((code, rest)) if index > 0 => format!("%{}{rest}", code.to_lowercase()),
+            _ => part.to_owned(),
+        });
     let base64 = STANDARD.encode(secret);
-    let mut forms = vec![lower.collect(), url, base64.trim_end_matches('=').to_owned(), base64];
+    let mut forms =
+        vec![with_lowercase_escapes.collect(), url_encoded, base64.trim_end_matches('=').to_owned(), base64];
+
     let lines = secret.lines().map(str::trim).filter(|line| line.len() >= MIN_LENGTH);
     for text in once(secret).chain(lines) {
         let json = Value::from(text).to_string();
@@ -45,14 +48,20 @@ pub(super) fn encodings(secret: &str) -> Vec<String> {
     forms
 }
 
-/// Returns a text as it reads after one or more layers of encoding are taken off. Either encoding may be the only one, since a secret
-/// may hold what looks like the other.
+/// Returns `text`, followed by the result of each decoding step.
+///
+/// Intermediate results matter, because a secret can itself contain something that looks like an escape.
 pub(super) fn decodings(text: &str) -> Vec<String> {
-    let mut found = vec![text.to_owned()];
-    for layer in 0..LAYERS {
-        let unescaped = ESCAPES.iter().fold(found[2 * layer].clone(), |text, (from, to)| text.replace(from, to));
-        let decoded = percent::decoded(&unescaped);
-        found.extend([unescaped, decoded]);
+    let mut steps = vec![text.to_owned()];
+    let mut current = text.to_owned();
+    for _ in 0..MAX_LAYERS {
+        for (escape, character) in ESCAPES {
+            current = current.replace(escape, character);
+        }
+        steps.push(current.clone());
+
+        current = percent::decoded(&current);
+        steps.push(current.clone());
     }
-    found
+    steps
 }

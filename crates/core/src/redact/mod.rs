@@ -1,14 +1,13 @@
-//! The one way to keep secrets out of what leeward hands on: output, errors, saved evidence, pull requests.
+//! Removes secrets from everything that leeward outputs: reports, errors, saved evidence and pull requests.
 //!
-//! A [`Redactor`] knows the secrets at hand, and finds them however they are written. [`Redactor::text`] is for texts of
-//! leeward, [`Redactor::message`] for what another program said. Which values of an object are secrets is told by
-//! `secrets`. Errs on the side of redacting.
+//! A [`Redactor`] holds the known secret values and finds them in various encodings. The [`mod@line`] module finds
+//! unknown secrets by pattern, for the output of other programs. When in doubt, text is redacted.
 
 mod encoding;
 mod find;
-#[cfg(test)]
-mod laws;
 pub mod line;
+#[cfg(test)]
+mod properties;
 mod secrets;
 
 use std::collections::HashSet;
@@ -19,23 +18,24 @@ use saphyr_parser::{Event, Parser, ScalarStyle};
 use serde_json::Value;
 
 use encoding::{decodings, encodings};
-use find::Finder;
+use find::SecretFinder;
 pub use line::masked_lines;
 pub use secrets::{FORGE_TOKENS, is_secret, secret_values, speaks_of_secrets};
 
-/// What stands for a secret.
+/// The placeholder for a secret.
 pub const REDACTED: &str = "***";
-/// The fewest bytes of a secret that is looked for inside other texts: shorter ones stand in any sentence.
+/// Secrets with fewer bytes than this only match a whole text, because they would occur in most sentences.
+// RENAME: MIN_SECRET_LENGTH
 pub const MIN_LENGTH: usize = 4;
 
-/// Takes secrets out of texts and values: those that it knows, and the users of URLs.
+/// Replaces known secrets and the `user:password` part of URLs with [`REDACTED`].
 #[derive(Clone, Default)]
-pub struct Redactor(Option<Arc<Known>>);
+pub struct Redactor(Option<Arc<KnownSecrets>>);
 
-struct Known {
-    /// Secrets, in every way they are written.
+struct KnownSecrets {
+    /// Every encoding of every secret.
     forms: HashSet<String>,
-    finder: Finder,
+    finder: SecretFinder,
 }
 
 impl Redactor {
@@ -45,65 +45,75 @@ impl Redactor {
         if forms.is_empty() {
             return Self::default();
         }
-        let finder = Finder::new(forms.iter().filter(|form| form.len() >= MIN_LENGTH));
-        Self(Some(Arc::new(Known { forms, finder })))
+        let finder = SecretFinder::new(forms.iter().filter(|form| form.len() >= MIN_LENGTH));
+        Self(Some(Arc::new(KnownSecrets { forms, finder })))
     }
 
-    /// Knows everything in these objects that could be a secret.
+    /// Creates a redactor for all possible secrets in these Kubernetes objects.
+    // RENAME: from_objects
     pub fn of<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Self {
         Self::new(objects.into_iter().flat_map(secret_values))
     }
 
-    /// Knows every word that was sent beneath a key of credentials: an answer may quote any of them.
+    /// Creates a redactor for the response to a request that sent `object`.
+    /// It also knows the individual words of each secret, because an error may quote only a part.
+    // RENAME: for_request
     pub fn sent(object: &Value) -> Self {
         let mut found = secret_values(object);
-        secrets::words(object, false, &mut found);
+        secrets::collect_words(object, false, &mut found);
         if is_secret(object) {
             for field in ["data", "stringData"] {
-                secrets::words(&object[field], true, &mut found);
+                secrets::collect_words(&object[field], true, &mut found);
             }
         }
         Self::new(found)
     }
 
-    /// Redacts a text of leeward, or a value.
+    /// Redacts a message that leeward wrote, or a single value.
+    // RENAME: redact
     pub fn text(&self, text: &str) -> String {
         self.sentence(text, &[])
     }
 
-    /// Redacts a text, but for `own` words of leeward in it: a secret that happens to be such a word is none there.
-    pub fn sentence(&self, text: &str, own: &[&str]) -> String {
-        line::without_users(&self.known(text, own))
+    /// Redacts a text, but keeps matches that lie entirely inside one of the `exempt_phrases`.
+    // RENAME: redact_except
+    pub fn sentence(&self, text: &str, exempt_phrases: &[&str]) -> String {
+        line::redact_userinfo(&self.replace_known(text, exempt_phrases))
     }
 
-    /// Redacts what another program said, also what only looks like a credential.
+    /// Redacts the output of another program, including anything that only looks like a credential.
+    // RENAME: external_output
     pub fn lines(&self, text: &str) -> String {
-        masked_lines(&self.known(text, &[]))
+        masked_lines(&self.replace_known(text, &[]))
     }
 
-    /// Redacts what another program said, also what only looks like a credential, and returns it as one line without
-    /// control characters, cut after so many characters.
-    pub fn message(&self, text: &str, most: usize) -> String {
-        let read = decodings(text).into_iter().rev().find(|read| self.known(read, &[]) != *read);
-        // A secret may only show once its parts are put together again.
-        self.line(&self.lines(read.as_deref().unwrap_or(text)), most)
+    /// Redacts a message from another program, including anything that only looks like a credential.
+    /// The result is one line without control characters, truncated after `max_chars`.
+    // RENAME: external_message
+    pub fn message(&self, text: &str, max_chars: usize) -> String {
+        // Use the most decoded form that contains a known secret, if there is one.
+        let decoded = decodings(text).into_iter().rev().find(|decoded| self.replace_known(decoded, &[]) != *decoded);
+        // Redact again after joining the lines, because a secret may have been split across them.
+        self.line(&self.lines(decoded.as_deref().unwrap_or(text)), max_chars)
     }
 
-    /// Redacts a text and returns it as one line without control characters, cut after so many characters.
-    pub fn line(&self, text: &str, most: usize) -> String {
-        let words: Vec<&str> = text.split(is_hidden).filter(|word| !word.is_empty()).collect();
+    /// Redacts a text and returns it as one line without control characters, truncated after `max_chars`.
+    // RENAME: single_line
+    pub fn line(&self, text: &str, max_chars: usize) -> String {
+        let words: Vec<&str> = text.split(is_invisible).filter(|word| !word.is_empty()).collect();
         let line = self.text(&words.join(" "));
-        match line.char_indices().nth(most) {
-            Some((at, _)) => format!("{}…", &line[..at]),
+        match line.char_indices().nth(max_chars) {
+            Some((offset, _)) => format!("{}…", &line[..offset]),
             None => line,
         }
     }
 
-    /// Redacts every text of a value, names of fields too.
+    /// Redacts the strings, numbers and keys of a JSON value.
+    // RENAME: redact_json
     pub fn value(&self, value: &Value) -> Value {
         match value {
             Value::String(text) => Value::String(self.text(text)),
-            Value::Number(number) if self.known(&number.to_string(), &[]) == REDACTED => REDACTED.into(),
+            Value::Number(number) if self.replace_known(&number.to_string(), &[]) == REDACTED => REDACTED.into(),
             Value::Array(items) => items.iter().map(|item| self.value(item)).collect(),
             Value::Object(fields) => {
                 Value::Object(fields.iter().map(|(key, value)| (self.text(key), self.value(value))).collect())
@@ -112,51 +122,59 @@ impl Redactor {
         }
     }
 
-    /// Redacts the values of a YAML text, however it quotes and wraps them; returns nothing if it is not YAML, since what
-    /// cannot be read cannot be redacted.
+    /// Redacts the scalars of a YAML text, however they are quoted or wrapped, and keeps the rest of its formatting.
+    /// Returns an empty string for invalid YAML, which cannot be redacted reliably.
+    // RENAME: redact_yaml
     pub fn yaml(&self, text: &str) -> String {
+        // The parser reports positions in characters, not bytes.
         let mut offsets: Vec<usize> = text.char_indices().map(|(offset, _)| offset).collect();
         offsets.push(text.len());
-        let mut out = String::with_capacity(text.len());
-        let mut done = 0;
+        let mut output = String::with_capacity(text.len());
+        let mut copied_to = 0;
         for event in Parser::new_from_str(text) {
             let Ok((event, span)) = event else { return String::new() };
             let Event::Scalar(value, style, ..) = event else { continue };
-            let shown = self.text(&value);
-            let bounds = (offsets.get(span.start.index()), offsets.get(span.end.index()));
-            if let (true, (Some(&start), Some(&end))) = (*value != *shown, bounds) {
-                let (Some(before), Some(written)) = (text.get(done..start), text.get(start..end)) else {
+            let redacted = self.text(&value);
+            if *value == *redacted {
+                continue;
+            }
+            if let (Some(&start), Some(&end)) = (offsets.get(span.start.index()), offsets.get(span.end.index())) {
+                let (Some(before), Some(source_text)) = (text.get(copied_to..start), text.get(start..end)) else {
                     return String::new();
                 };
                 let indent = before.rsplit('\n').next().unwrap_or_default();
-                let shown = match style {
+                let redacted = match style {
                     ScalarStyle::Literal | ScalarStyle::Folded => {
-                        shown.trim_end().replace('\n', &format!("\n{}", " ".repeat(indent.chars().count())))
+                        redacted.trim_end().replace('\n', &format!("\n{}", " ".repeat(indent.chars().count())))
                     }
-                    _ => shown.escape_debug().to_string(),
+                    _ => redacted.escape_debug().to_string(),
                 };
-                out.extend([before, &shown, &written[written.trim_end().len()..]]);
-                done = end;
+                let trailing_space = &source_text[source_text.trim_end().len()..];
+                output.extend([before, &redacted, trailing_space]);
+                copied_to = end;
             }
         }
-        out + text.get(done..).unwrap_or_default()
+        output + text.get(copied_to..).unwrap_or_default()
     }
 
-    /// Replaces the secrets that are known; if two overlap, nothing of either is left.
-    fn known(&self, text: &str, own: &[&str]) -> String {
+    /// Replaces the known secrets. Overlapping secrets become one placeholder.
+    fn replace_known(&self, text: &str, exempt_phrases: &[&str]) -> String {
         let Some(known) = &self.0 else { return text.to_owned() };
         if known.forms.contains(text) {
             return REDACTED.to_owned();
         }
-        let of = |own: &&str| text.match_indices(*own).map(|(at, own)| at..at + own.len()).collect::<Vec<_>>();
-        let spared: Vec<Range<usize>> = own.iter().flat_map(of).collect();
-        let mut out = String::new();
+        let exempt_ranges: Vec<Range<usize>> = exempt_phrases
+            .iter()
+            .flat_map(|phrase| text.match_indices(*phrase))
+            .map(|(start, phrase)| start..start + phrase.len())
+            .collect();
+        let mut output = String::new();
         let mut end = 0;
-        for range in known.finder.ranges(text, &spared) {
-            out.extend([&text[end..range.start], REDACTED]);
+        for range in known.finder.ranges(text, &exempt_ranges) {
+            output.extend([&text[end..range.start], REDACTED]);
             end = range.end;
         }
-        out + &text[end..]
+        output + &text[end..]
     }
 }
 
@@ -166,13 +184,14 @@ impl std::fmt::Debug for Redactor {
     }
 }
 
-/// Redacts a text of leeward where no secret is known: the users of its URLs.
+/// Redacts the `user:password` part of every URL in a text. For use where no secret values are known.
+// RENAME: url_credentials
 pub fn text(text: &str) -> String {
     Redactor::default().text(text)
 }
 
-/// Returns whether a character separates words or changes what a reader sees, instead of being seen.
-fn is_hidden(c: char) -> bool {
+/// Returns whether a character is whitespace, a control character, or a zero-width or bidirectional formatting mark.
+fn is_invisible(c: char) -> bool {
     c.is_whitespace()
         || c.is_control()
         || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}')

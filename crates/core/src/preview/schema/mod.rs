@@ -1,83 +1,111 @@
-//! What the API server knows of one kind's fields: shapes, defaults, how lists and maps merge, which texts are amounts.
+//! The schema of a Kubernetes kind: field types, defaults, and merge strategies for lists and maps.
 //!
-//! The preview asks here instead of guessing: from the cluster's own OpenAPI document, from a custom resource definition,
-//! or from a document embedded in the program. Must never hold a rule about a field by its name: what is not in the kind's own
-//! schema is not known, and then lists are atomic, maps granular, and there are no defaults.
+//! A schema comes from the cluster's OpenAPI document, from a CRD, or from a document embedded in leeward. Nothing is
+//! guessed from field names. Without a schema, lists are atomic, maps merge by key, and there are no defaults.
 
-mod fill;
-mod read;
-mod same;
-mod shape;
-mod table;
+mod defaults;
+mod embedded;
+mod equality;
+mod node;
+mod openapi;
 
 #[cfg(test)]
-mod laws;
+mod properties;
 #[cfg(test)]
 mod tests;
+
+use std::fmt;
 
 use serde_json::Value;
 
 use crate::model::object::ObjectId;
 
-pub use shape::{Form, ListMerge, MapMerge, Node, Shape};
+pub use node::{Form, ListMerge, MapMerge, Node, Shape};
 
-/// What is known of one kind's fields.
+/// The schema of one kind.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: KindSchema
 pub struct Schema {
     /// The object as a whole.
     pub root: Node,
-    /// Where this comes from, for people.
-    pub source: String,
+    pub source: SchemaSource,
+}
+
+/// Where a schema comes from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SchemaSource {
+    /// No schema is available for the kind.
+    Unknown,
+    ClusterOpenApi,
+    Crd {
+        name: String,
+    },
+    Embedded {
+        title: &'static str,
+    },
+}
+
+impl fmt::Display for SchemaSource {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unknown => f.write_str("none"),
+            Self::ClusterOpenApi => f.write_str("the cluster's OpenAPI"),
+            Self::Crd { name } => write!(f, "custom resource definition `{name}`"),
+            Self::Embedded { title } => write!(f, "{title} (embedded)"),
+        }
+    }
 }
 
 impl Schema {
-    /// Returns the schema of a kind that nobody describes.
+    /// Returns the fallback schema, which describes `metadata` and allows any other field.
     pub fn unknown() -> Self {
         let mut shape = Shape::of(Form::Any);
         shape.embeds = true;
-        shape.fields.insert("metadata".to_owned(), table::METADATA.clone());
-        Self { root: Node::of(shape.into()), source: "none".to_owned() }
+        shape.fields.insert("metadata".to_owned(), embedded::METADATA.clone());
+        Self { root: Node::of(shape.into()), source: SchemaSource::Unknown }
     }
 
-    /// Returns the schema that an API server's OpenAPI v3 document of a group and version holds for an object's kind.
+    /// Reads the schema of an object's kind from the OpenAPI v3 document of its group and version.
+    // RENAME: from_openapi
     pub fn of_document(document: &Value, id: &ObjectId) -> Option<Self> {
-        let root = read::of_document(document, id)?;
-        Some(Self { root, source: "the cluster's OpenAPI".to_owned() })
+        let root = openapi::of_document(document, id)?;
+        Some(Self { root, source: SchemaSource::ClusterOpenApi })
     }
 
-    /// Returns the schema that a custom resource definition (`apiextensions.k8s.io/v1`) holds for one of its versions.
+    /// Reads the schema of one version from a CRD (`apiextensions.k8s.io/v1`).
+    // RENAME: from_crd
     pub fn of_crd(crd: &Value, version: &str) -> Option<Self> {
         let name = crd.pointer("/metadata/name")?.as_str()?;
         let versions = crd.pointer("/spec/versions")?.as_array()?;
-        let schema = versions.iter().find(|one| one["name"] == version)?.pointer("/schema/openAPIV3Schema")?;
-        let root = read::of_crd(schema);
-        Some(Self { root, source: format!("custom resource definition `{name}`") })
+        let schema = versions.iter().find(|entry| entry["name"] == version)?.pointer("/schema/openAPIV3Schema")?;
+        let root = openapi::of_crd(schema);
+        Some(Self { root, source: SchemaSource::Crd { name: name.to_owned() } })
     }
 
-    /// Returns the schema embedded in the program: the operator's kinds where the operator's version is known to the minor
-    /// and has a table, and the kinds of Kubernetes that stand beside them.
+    /// Returns the embedded schema of a common Kubernetes kind, or of a Percona kind at the given `operator` version.
     pub fn embedded(id: &ObjectId, operator: Option<&str>) -> Option<Self> {
-        let (root, source) = table::embedded(id, operator)?;
-        Some(Self { root, source: format!("{source} (embedded)") })
+        let (root, title) = embedded::embedded(id, operator)?;
+        Some(Self { root, source: SchemaSource::Embedded { title } })
     }
 
-    /// Fills in the schema's defaults and drops nulls, as the API server does when it takes an object of a custom
-    /// resource: defaults go into objects that are there, a null where none may be is replaced or dropped. Of kinds that
-    /// Kubernetes itself defines only the few defaults that their OpenAPI names.
+    /// Sets defaults and drops forbidden nulls, as the API server does for a custom resource.
+    /// Built-in kinds only get the few defaults that their OpenAPI document lists.
+    // RENAME: apply_defaults
     pub fn defaulted(&self, value: &mut Value) {
-        fill::defaulted(value, &self.root);
-        fill::without_nulls(value, &self.root);
+        defaults::defaulted(value, &self.root);
+        defaults::without_nulls(value, &self.root);
     }
 
-    /// Returns the fields that the schema does not know and does not keep: `spec.list[].name`.
+    /// Returns the paths of fields that the schema neither declares nor preserves, such as `spec.list[].name`.
+    // RENAME: undeclared_fields
     pub fn undeclared(&self, value: &Value) -> Vec<String> {
         let mut found = Vec::new();
-        fill::undeclared(value, &self.root, "", &mut found);
+        defaults::undeclared(value, &self.root, "", &mut found);
         found
     }
 
-    /// Returns whether the cluster itself says this, rather than a table of the program.
-    pub fn is_of_cluster(&self) -> bool {
-        !self.source.ends_with("(embedded)")
+    /// Returns whether the schema ships with leeward, and so may differ from the cluster's.
+    pub fn is_embedded(&self) -> bool {
+        matches!(self.source, SchemaSource::Embedded { .. })
     }
 }

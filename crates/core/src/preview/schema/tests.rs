@@ -1,66 +1,65 @@
-//! Every rule of the schema on its own, with the smallest schema that shows it.
+//! Tests each schema feature with a minimal schema.
 
 use serde_json::{Value, json};
 
 use super::{ListMerge, MapMerge, Node, Schema};
 use crate::model::object::ObjectId;
 
-/// Returns the schema of a definition whose `spec` is this.
+/// Returns the schema of a CRD, given the schema of its `spec`.
 pub(super) fn with_spec(spec: &Value) -> Schema {
     let schema = json!({"type": "object", "properties": {"spec": spec}});
-    Schema::of_crd(&definition(&schema), "v1").unwrap()
+    Schema::of_crd(&crd(&schema), "v1").unwrap()
 }
 
-/// Returns a definition with one version.
-fn definition(schema: &Value) -> Value {
+/// Returns a CRD with one version.
+fn crd(schema: &Value) -> Value {
     let version = json!({"name": "v1", "schema": {"openAPIV3Schema": schema}});
     json!({"metadata": {"name": "things.g"}, "spec": {"versions": [version]}})
 }
 
-/// Returns an identity of a kind.
 fn id(group: &str, version: &str, kind: &str) -> ObjectId {
     let [group, version, kind] = [group, version, kind].map(str::to_owned);
     ObjectId { group, version, kind, namespace: None, name: "any".to_owned() }
 }
 
-/// Returns what the API server makes of a `spec`.
+/// Returns `spec` with the defaults of `schema` applied.
 fn defaulted(schema: &Value, spec: &Value) -> Value {
     let mut value = json!({ "spec": spec });
     with_spec(schema).defaulted(&mut value);
     value["spec"].take()
 }
 
-/// Returns the place of a `spec`.
+/// Parses the schema of a `spec`.
 fn spec(schema: &Value) -> Node {
     with_spec(schema).root.child("spec").unwrap().clone()
 }
 
 #[test]
-fn a_default_goes_into_an_object_that_is_there_and_makes_none() {
+fn defaults_do_not_create_missing_parents() {
     let schema = json!({"type": "object", "properties": {
         "there": {"type": "object", "properties": {"deadline": {"type": "integer", "default": 1200}}},
         "made": {"type": "object", "default": {}, "properties": {"size": {"type": "integer", "default": 3}}},
     }});
     assert_eq!(defaulted(&schema, &json!({})), json!({"made": {"size": 3}}));
-    let there = json!({"there": {"deadline": 1200}, "made": {"size": 3}});
-    assert_eq!(defaulted(&schema, &json!({"there": {}})), there);
+    let expected = json!({"there": {"deadline": 1200}, "made": {"size": 3}});
+    assert_eq!(defaulted(&schema, &json!({"there": {}})), expected);
     let set = json!({"there": {"deadline": 1}, "made": {"size": 0}});
     assert_eq!(defaulted(&schema, &set), set);
 }
 
 #[test]
 fn defaults_reach_into_lists_and_maps() {
-    let one = json!({"type": "object", "properties": {"keep": {"type": "boolean", "default": true}}});
+    let item = json!({"type": "object", "properties": {"keep": {"type": "boolean", "default": true}}});
     let schema = json!({"type": "object", "properties": {
-        "list": {"type": "array", "items": one}, "map": {"type": "object", "additionalProperties": one},
+        "list": {"type": "array", "items": item}, "map": {"type": "object", "additionalProperties": item},
     }});
     let given = json!({"list": [{}, {"keep": false}], "map": {"a": {}}});
-    let taken = json!({"list": [{"keep": true}, {"keep": false}], "map": {"a": {"keep": true}}});
-    assert_eq!(defaulted(&schema, &given), taken);
+    let expected = json!({"list": [{"keep": true}, {"keep": false}], "map": {"a": {"keep": true}}});
+    assert_eq!(defaulted(&schema, &given), expected);
 }
 
 #[test]
-fn a_null_is_replaced_where_there_is_a_default_kept_where_it_may_be_and_dropped_elsewhere() {
+fn null_is_defaulted_or_dropped_unless_nullable() {
     let schema = json!({"type": "object", "properties": {
         "default": {"type": "string", "default": "x"},
         "either": {"type": "string", "default": "x", "nullable": true},
@@ -72,13 +71,13 @@ fn a_null_is_replaced_where_there_is_a_default_kept_where_it_may_be_and_dropped_
     }});
     let given = json!({"default": null, "either": null, "nullable": null, "plain": null, "list": [null],
         "map": {"a": null}, "free": {"a": null}});
-    let taken =
+    let expected =
         json!({"default": "x", "either": null, "nullable": null, "list": [null], "map": {}, "free": {"a": null}});
-    assert_eq!(defaulted(&schema, &given), taken);
+    assert_eq!(defaulted(&schema, &given), expected);
 }
 
 #[test]
-fn names_the_fields_that_the_schema_does_not_know() {
+fn lists_undeclared_fields() {
     let inner = json!({"type": "object", "properties": {"a": {"type": "string"}}});
     let schema = json!({"type": "object", "properties": {
         "list": {"type": "array", "items": inner}, "map": {"type": "object", "additionalProperties": inner},
@@ -98,14 +97,15 @@ fn names_the_fields_that_the_schema_does_not_know() {
 }
 
 #[test]
-fn an_amount_is_one_where_the_schema_says_so() {
+fn only_declared_quantities_are_compared_numerically() {
     let pattern = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$";
     let schema = json!({"type": "object", "properties": {
         "amount": {"anyOf": [{"type": "integer"}, {"type": "string"}], "pattern": pattern, "x-kubernetes-int-or-string": true},
         "port": {"anyOf": [{"type": "integer"}, {"type": "string"}], "x-kubernetes-int-or-string": true},
         "text": {"type": "string"},
     }});
-    let is_same = |name: &str, one: Value, other: Value| spec(&schema).same(&json!({name: one}), &json!({name: other}));
+    let is_same =
+        |name: &str, first: Value, second: Value| spec(&schema).same(&json!({name: first}), &json!({name: second}));
     assert!(is_same("amount", json!("1Gi"), json!("1024Mi")));
     assert!(is_same("amount", json!(0.5), json!("500m")));
     assert!(is_same("amount", json!(2), json!("2")));
@@ -117,7 +117,7 @@ fn an_amount_is_one_where_the_schema_says_so() {
 }
 
 #[test]
-fn null_is_missing_unless_the_schema_gives_it_a_meaning() {
+fn null_equals_missing_unless_nullable() {
     let schema = json!({"type": "object", "properties": {"plain": {"type": "string"}, "null": {"type": "string", "nullable": true}}});
     assert!(spec(&schema).same(&json!({"plain": null}), &json!({})));
     assert!(!spec(&schema).same(&json!({"null": null}), &json!({})));
@@ -166,23 +166,23 @@ fn a_document_is_read_through_its_references() {
     assert_eq!(value, json!({"list": [{"protocol": "TCP", "part": {"any": 1}}], "raw": {"kept": 1}}));
     assert!(schema.root.same(&json!({"limits": {"cpu": 1}}), &json!({"limits": {"cpu": "1000m"}})));
     assert_eq!(Schema::of_document(&document, &id("g", "v2", "Thing")), None);
-    assert_eq!(schema.source, "the cluster's OpenAPI");
+    assert_eq!(schema.source.to_string(), "the cluster's OpenAPI");
 }
 
 #[test]
-fn what_nobody_describes_is_atomic_in_lists_and_has_no_defaults() {
+fn unknown_kind_has_atomic_lists_and_no_defaults() {
     let schema = Schema::unknown();
     let mut value = json!({"apiVersion": "g/v1", "spec": {"any": [1, null, {"a": null}]}});
     let before = value.clone();
     schema.defaulted(&mut value);
-    assert_eq!((value, schema.source), (before, "none".to_owned()));
+    assert_eq!((value, schema.source.to_string()), (before, "none".to_owned()));
     assert_eq!((schema.root.list.clone(), schema.root.shape.map), (ListMerge::Atomic, MapMerge::Granular));
 }
 
 #[test]
 fn embedded_tables_are_found_by_kind_and_operator() {
     let source = |group: &str, kind: &str, operator: Option<&str>| {
-        Schema::embedded(&id(group, "v1", kind), operator).map(|schema| schema.source)
+        Schema::embedded(&id(group, "v1", kind), operator).map(|schema| schema.source.to_string())
     };
     let cluster = |operator| source("pxc.percona.com", "PerconaXtraDBCluster", operator);
     assert_eq!(cluster(Some("1.20.0")).unwrap(), "operator 1.20.0 (embedded)");

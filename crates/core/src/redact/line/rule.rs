@@ -1,139 +1,148 @@
-//! What tells that a secret follows: a name with any separator, an option of a program, an element, a form that only secrets
-//! have. Rules are data: a new form is a new rule or a new word in a name.
+//! The patterns that indicate a secret in a log line.
+//!
+//! Each rule is a regular expression, and a [`SecretExtent`] that says which text to redact when it matches.
+//! To cover a new format, add a rule or extend `SENSITIVE_NAMES`.
 
 use std::sync::LazyLock;
 
-/// What a rule hides behind what it found.
+/// The text that a rule redacts. Except for `Group`, it starts at the end of the match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Takes {
-    /// A value, quoted or bare.
+pub(super) enum SecretExtent {
+    /// A quoted or unquoted value.
     Value,
-    /// A value that may be a word of a sentence: short words, and words that say that nothing is there, stay.
-    Said,
-    /// A value, where it looks as if a machine had made it.
+    /// A value, unless it is a short word or part of a message such as "not set".
+    ValueUnlessProse,
+    /// A value, if it looks machine-generated.
     Generated,
-    /// The same, of a client of a database: of others the option is a port or a prefix.
-    Client,
-    /// A value of user and password.
-    Pair,
-    /// A parameter of a URL.
+    /// The value of `-p`, if it follows a database client. Other programs use that option for a port or a prefix.
+    ClientPassword,
+    /// A value of the form `user:password`.
+    UserAndPassword,
+    /// The value of a URL or header parameter.
     Parameter,
-    Element,
-    /// Two words of a command.
-    TwoWords,
-    /// The rest of the line, or of the key.
+    /// The text of an XML element.
+    XmlText,
+    /// Two command-line arguments: an access key and a secret key.
+    TwoArguments,
+    /// The rest of the line, up to the end marker of a private key.
     Rest,
-    /// Its first group.
+    /// The first capture group.
     Group,
 }
 
-/// Such clients.
-pub(super) const CLIENTS: [&str; 7] = ["mysql", "mariadb", "xtrabackup", "mydumper", "myloader", "proxysql", "pt-"];
-/// Names beside which a value is a secret; what stands before them does not matter.
-const NAMES: &str = "(?:secret[_-]?(?:access[_-]?)?key|access[_-]?key(?:[_-]?id)?\
+/// Database clients that take a password with `-p`.
+pub(super) const DATABASE_CLIENTS: [&str; 7] =
+    ["mysql", "mariadb", "xtrabackup", "mydumper", "myloader", "proxysql", "pt-"];
+/// Names whose value is a secret. They may have any prefix.
+const SENSITIVE_NAMES: &str = "(?:secret[_-]?(?:access[_-]?)?key|access[_-]?key(?:[_-]?id)?\
     |(?:account|api|private|(?:en|de)crypt(?:ion)?|transition|signing|master|shared|customer)[_-]?key\
     |(?:\\b|_|-)secret|clientSecret|password|passwd|passphrase|passcode|pwd|(?:\\b|_|-)pass|(?-i:[a-z]Pass)|token|credential)\
     (?:[_-]?(?:hash|base64|b64|value|md5))?";
-/// Those of them that no sentence has.
-const STRONG: &str = "(?:secret(?:_|-)?(?:access[_-]?)?key|access[_-]?key[_-]?id|(?:session|security|auth)[_-]?token|_token|_pass(?:word)?|_pwd)";
-/// What ends a quoted name, however often it was quoted again.
-const CLOSE: &str = "(?:\\\\*[\"'`]|%(?:25)*2[27]|&quot;|&#34;)?\\]?";
-/// What stands between words of a command, or of its list in JSON.
-const BLANK: &str = "[\\s\"',\\\\]+";
+/// Sensitive names that do not occur in ordinary sentences.
+const UNAMBIGUOUS_NAMES: &str = "(?:secret(?:_|-)?(?:access[_-]?)?key|access[_-]?key[_-]?id|(?:session|security|auth)[_-]?token|_token|_pass(?:word)?|_pwd)";
+/// The optional closing quote of a name, escaped any number of times.
+const END_QUOTE: &str = "(?:\\\\*[\"'`]|%(?:25)*2[27]|&quot;|&#34;)?\\]?";
+/// The separator between the arguments of a command, in a shell or in a JSON list.
+const GAP: &str = "[\\s\"',\\\\]+";
 
-/// The rules: each says what it needs to see, and what it hides behind that.
-pub(super) static RULES: LazyLock<Vec<(String, Takes)>> = LazyLock::new(|| {
-    let mut rules = named();
-    rules.extend(of_programs());
-    rules.extend(of_requests().map(|(pattern, takes)| (pattern.to_owned(), takes)));
+pub(super) static RULES: LazyLock<Vec<(String, SecretExtent)>> = LazyLock::new(|| {
+    let mut rules = name_rules();
+    rules.extend(program_rules());
+    rules.extend(request_rules().map(|(pattern, extent)| (pattern.to_owned(), extent)));
     rules
 });
 
-/// Returns the rules about names.
-fn named() -> Vec<(String, Takes)> {
+/// Returns the rules for values that follow a sensitive name.
+fn name_rules() -> Vec<(String, SecretExtent)> {
     vec![
         // NAME=value, NAME%3Dvalue, --option=value, "NAME" => "value".
-        (format!(r"(?i){NAMES}{CLOSE}\s*(?:=>?|%(?:25)*3d|\\+u003d)\s*"), Takes::Value),
-        (r"(?i)(?:\b|_|-)auth=".to_owned(), Takes::Value),
+        (format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?:=>?|%(?:25)*3d|\\+u003d)\s*"), SecretExtent::Value),
+        (r"(?i)(?:\b|_|-)auth=".to_owned(), SecretExtent::Value),
         // NAME: value, "NAME": "value".
-        (format!(r"(?i){NAMES}{CLOSE}\s*(?::|%(?:25)*3a|\\+u003a)\s*"), Takes::Said),
-        (r#"(?i)["']auth\\*["']\s*:\s*"#.to_owned(), Takes::Value),
+        (format!(r"(?i){SENSITIVE_NAMES}{END_QUOTE}\s*(?::|%(?:25)*3a|\\+u003a)\s*"), SecretExtent::ValueUnlessProse),
+        (r#"(?i)["']auth\\*["']\s*:\s*"#.to_owned(), SecretExtent::Value),
         // --option value, "--option", "value", `aws configure set name value`.
-        (format!(r#"(?i)--?[\w-]*{NAMES}[\w-]*(?:\s+|\\*["']\s*,\s*)"#), Takes::Said),
-        (format!(r"(?i)\bconfigure{BLANK}set{BLANK}[\w.-]*{NAMES}{BLANK}"), Takes::Said),
+        (format!(r#"(?i)--?[\w-]*{SENSITIVE_NAMES}[\w-]*(?:\s+|\\*["']\s*,\s*)"#), SecretExtent::ValueUnlessProse),
+        (format!(r"(?i)\bconfigure{GAP}set{GAP}[\w.-]*{SENSITIVE_NAMES}{GAP}"), SecretExtent::ValueUnlessProse),
         // NAME value, the secret key is value.
-        (format!(r"(?i){STRONG}{CLOSE}\s+"), Takes::Generated),
-        (r"(?i)\b(?:secret|access|account|encryption) key(?: id)?(?: is| was|:|=)?\s+".to_owned(), Takes::Generated),
-        (r"(?i)\b(?:password|token|secret|credential) (?:is|was|of)\s+".to_owned(), Takes::Generated),
-        // A variable of a pod, as JSON has it.
+        (format!(r"(?i){UNAMBIGUOUS_NAMES}{END_QUOTE}\s+"), SecretExtent::Generated),
         (
-            format!(
-                r#"(?i)\b(?:name|key)\\*["']?\s*[:=]\s*\\*["']?[\w.-]*{VARIABLE}[\w.-]*\\*["']?[\s,;}}]+\\*["']?value\\*["']?\s*[:=]\s*"#
-            ),
-            Takes::Value,
+            r"(?i)\b(?:secret|access|account|encryption) key(?: id)?(?: is| was|:|=)?\s+".to_owned(),
+            SecretExtent::Generated,
         ),
-        // <SecretAccessKey>value, also where the body of an error was quoted; what was signed holds the key too.
+        (r"(?i)\b(?:password|token|secret|credential) (?:is|was|of)\s+".to_owned(), SecretExtent::Generated),
+        // A container's environment variable in JSON: {"name": "NAME", "value": "value"}.
         (
             format!(
-                r"(?i)(?:<|&lt;|\\+u003c)(?:[\w.-]+:)?[\w.-]*(?:{NAMES}|SignatureProvided|StringToSign|StringToSignBytes|CanonicalRequest|CanonicalRequestBytes)(?:\s[^<>]*)?(?:>|&gt;|\\+u003e)"
+                r#"(?i)\b(?:name|key)\\*["']?\s*[:=]\s*\\*["']?[\w.-]*{VARIABLE_KEYWORDS}[\w.-]*\\*["']?[\s,;}}]+\\*["']?value\\*["']?\s*[:=]\s*"#
             ),
-            Takes::Element,
+            SecretExtent::Value,
+        ),
+        // <SecretAccessKey>value, also when escaped. The signed strings in an S3 error contain the access key too.
+        (
+            format!(
+                r"(?i)(?:<|&lt;|\\+u003c)(?:[\w.-]+:)?[\w.-]*(?:{SENSITIVE_NAMES}|SignatureProvided|StringToSign|StringToSignBytes|CanonicalRequest|CanonicalRequestBytes)(?:\s[^<>]*)?(?:>|&gt;|\\+u003e)"
+            ),
+            SecretExtent::XmlText,
         ),
     ]
 }
 
 /// Words in the name of a variable whose value is a secret.
-pub(super) const VARIABLE: &str = "(?:key|secret|token|pass|pwd|credential|auth|private)";
+pub(super) const VARIABLE_KEYWORDS: &str = "(?:key|secret|token|pass|pwd|credential|auth|private)";
 
-/// Returns the rules about programs that take keys as arguments.
-fn of_programs() -> Vec<(String, Takes)> {
+/// Returns the rules for programs that take credentials as arguments.
+fn program_rules() -> Vec<(String, SecretExtent)> {
     vec![
         // CREATE USER … IDENTIFIED BY 'value', IDENTIFIED WITH plugin AS 'value', SET PASSWORD FOR x = 'value'.
-        (r"(?i)\bidentified\s+(?:with\s+\S+\s+)?(?:by|as)\s+(?:password\s+)?".to_owned(), Takes::Value),
-        (r"(?i)\bset\s+password\s+for\s+\S+\s*(?:=|to)\s*".to_owned(), Takes::Value),
+        (r"(?i)\bidentified\s+(?:with\s+\S+\s+)?(?:by|as)\s+(?:password\s+)?".to_owned(), SecretExtent::Value),
+        (r"(?i)\bset\s+password\s+for\s+\S+\s*(?:=|to)\s*".to_owned(), SecretExtent::Value),
         // mc alias set NAME URL KEY SECRET, mc config host add NAME URL KEY SECRET, mc admin user add NAME KEY SECRET.
         (
-            format!(r#"(?i)\b(?:alias{BLANK}set|hosts?{BLANK}add){BLANK}[^\s"',]+{BLANK}[^\s"',]+://[^\s"',]+{BLANK}"#),
-            Takes::TwoWords,
+            format!(r#"(?i)\b(?:alias{GAP}set|hosts?{GAP}add){GAP}[^\s"',]+{GAP}[^\s"',]+://[^\s"',]+{GAP}"#),
+            SecretExtent::TwoArguments,
         ),
-        (format!(r#"(?i)\badmin{BLANK}user{BLANK}add{BLANK}[^\s"',]+{BLANK}"#), Takes::TwoWords),
+        (format!(r#"(?i)\badmin{GAP}user{GAP}add{GAP}[^\s"',]+{GAP}"#), SecretExtent::TwoArguments),
         (
             r"(?i)\b(?:echo|printf)\s+(?:-\w+\s+)*([^|;&]*[^|;&\s])\s*\|\s*(?:\S*/)?(?:mc|mysql|aws)\b".to_owned(),
-            Takes::Group,
+            SecretExtent::Group,
         ),
-        (r#"[\s"']-p(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), Takes::Client),
+        (r#"[\s"']-p(?:\s+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::ClientPassword),
         // curl -u user:password.
-        (r#"[\s"'](?:-[uU]|--(?:proxy-)?user)(?:[\s=]+|\\*["']\s*,\s*)?"#.to_owned(), Takes::Pair),
-        (r"(?i)\bAUTH\s+(?:PLAIN\s+|LOGIN\s+)?".to_owned(), Takes::Generated),
+        (r#"[\s"'](?:-[uU]|--(?:proxy-)?user)(?:[\s=]+|\\*["']\s*,\s*)?"#.to_owned(), SecretExtent::UserAndPassword),
+        (r"(?i)\bAUTH\s+(?:PLAIN\s+|LOGIN\s+)?".to_owned(), SecretExtent::Generated),
         // MySQL's data source names.
-        (r"\b[\w-]+:(\S+)@tcp\(".to_owned(), Takes::Group),
+        (r"\b[\w-]+:(\S+)@tcp\(".to_owned(), SecretExtent::Group),
     ]
 }
 
-/// Returns the rules about requests, and about what is a secret by its form.
-fn of_requests() -> [(&'static str, Takes); 13] {
+/// Returns the rules for HTTP requests, and for secrets with a recognizable format.
+fn request_rules() -> [(&'static str, SecretExtent); 13] {
     [
-        // A private key whose line breaks are escaped; one of several lines is for who sees several.
-        (r"-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----", Takes::Rest),
-        // Requests signed in versions 4 and 2, shared access signatures.
-        (r"(?i)(?:credential|signature|(?:\b|u0026)sig)=", Takes::Parameter),
-        // The same in an address that is quoted in another one.
-        (r"(?i)(?:credential|signature|security-token|\bsig|[&;]sig|%26sig)%(?:25)*3D", Takes::Parameter),
-        (r"\bAWS ([A-Za-z0-9]{3,}:[A-Za-z0-9+/=]{20,})", Takes::Group),
+        // A private key with escaped line breaks. The `multiline` module handles real line breaks.
+        (r"-----BEGIN [A-Z0-9 ]*PRIVATE KEY(?: BLOCK)?-----", SecretExtent::Rest),
+        // AWS Signature Versions 4 and 2, and Azure shared access signatures.
+        (r"(?i)(?:credential|signature|(?:\b|u0026)sig)=", SecretExtent::Parameter),
+        // The same in a URL that is a parameter of another URL.
+        (r"(?i)(?:credential|signature|security-token|\bsig|[&;]sig|%26sig)%(?:25)*3D", SecretExtent::Parameter),
+        (r"\bAWS ([A-Za-z0-9]{3,}:[A-Za-z0-9+/=]{20,})", SecretExtent::Group),
         (
             r#"(?i)\bauthorization\\*["']?\s*[=:]\s*\\*["']?(?:bearer|basic|token|negotiate|digest|apikey)\s+"#,
-            Takes::Parameter,
+            SecretExtent::Parameter,
         ),
-        (r#"(?i)\bauthorization\\*["']?\s*[=:]\s*"#, Takes::Generated),
-        (r"(?i)\bbearer\s+([A-Za-z0-9._~+/=-]{16,})", Takes::Group),
-        (r#"(?i)cookie\\*["']?\s*[:=]\s*\\*["']?((?:[^\s=;"']+=[^\s;"']*(?:;\s*)?)+)"#, Takes::Group),
-        // A user in an address that is quoted in another one.
-        (r"(?i)%(?:25)*3A%(?:25)*2F%(?:25)*2F(\S+)%(?:25)*40", Takes::Group),
-        // Tokens that say what they are.
-        (r"\b(eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]*)", Takes::Group),
-        (r"\b((?:gh[pousr]_|github_pat_|glpat-|hv[sb]\.|xox[abpr]-|AGE-SECRET-KEY-)[A-Za-z0-9_.-]{8,})", Takes::Group),
-        // Keys of AWS, and the other half where it stands beside.
-        (r"\b((?:AKIA|ASIA)[A-Z0-9]{12,})", Takes::Group),
-        (r#"\b(?:AKIA|ASIA)[A-Z0-9]{12,}["']?[\s:,/|=]+["']?([A-Za-z0-9/+]{40})"#, Takes::Group),
+        (r#"(?i)\bauthorization\\*["']?\s*[=:]\s*"#, SecretExtent::Generated),
+        (r"(?i)\bbearer\s+([A-Za-z0-9._~+/=-]{16,})", SecretExtent::Group),
+        (r#"(?i)cookie\\*["']?\s*[:=]\s*\\*["']?((?:[^\s=;"']+=[^\s;"']*(?:;\s*)?)+)"#, SecretExtent::Group),
+        // `user:password@` in a URL that is a parameter of another URL.
+        (r"(?i)%(?:25)*3A%(?:25)*2F%(?:25)*2F(\S+)%(?:25)*40", SecretExtent::Group),
+        // JSON Web Tokens, and tokens with a well-known prefix.
+        (r"\b(eyJ[A-Za-z0-9_-]{8,}\.[A-Za-z0-9_.-]*)", SecretExtent::Group),
+        (
+            r"\b((?:gh[pousr]_|github_pat_|glpat-|hv[sb]\.|xox[abpr]-|AGE-SECRET-KEY-)[A-Za-z0-9_.-]{8,})",
+            SecretExtent::Group,
+        ),
+        // An AWS access key ID, and a secret key that follows one.
+        (r"\b((?:AKIA|ASIA)[A-Z0-9]{12,})", SecretExtent::Group),
+        (r#"\b(?:AKIA|ASIA)[A-Z0-9]{12,}["']?[\s:,/|=]+["']?([A-Za-z0-9/+]{40})"#, SecretExtent::Group),
     ]
 }

@@ -1,11 +1,11 @@
-//! Secrets in every form that logs have them, and what looks like one and is evidence.
+//! Tests that secrets in log lines are redacted, and that error messages about credentials are kept.
 
 use proptest::prelude::*;
 
 use super::*;
 
 /// Lines, each with the secret `sesame…` in it.
-const SECRET: [&str; 28] = [
+const LINES_WITH_SECRETS: [&str; 28] = [
     "export AWS_SECRET_ACCESS_KEY=sesame/street+1",
     "+ SECRET_ACCESS_KEY='sesame street1'",
     "xbcloud put --s3-secret-key=sesame12 --s3-access-key=sesame34",
@@ -38,7 +38,7 @@ const SECRET: [&str; 28] = [
 
 #[test]
 fn hides_secrets_in_every_form() {
-    for line in SECRET {
+    for line in LINES_WITH_SECRETS {
         let masked = masked_line(line);
         assert!(!masked.contains("sesame"), "{masked}");
         assert!(masked.contains("***"), "{masked}");
@@ -75,14 +75,14 @@ fn leaves_sentences_about_keys_as_they_are() {
 
 proptest! {
     #[test]
-    fn no_generated_password_is_seen_behind_a_telling_name(
-        // The signs of the operator's generator, and none that it leaves out (quotes, the backslash, the slash).
+    fn redacts_generated_passwords_after_a_sensitive_name(
+        // The alphabet of the operator's password generator, which has no quotes, backslash or slash.
         password in r"[A-Za-z0-9!#$%&()*+,.:;<=>?@^_{|}~\[\]-]{8,24}",
         before in prop::sample::select(&["MYSQL_PWD=", "--password=", "xtrabackup_password = ", "root_password: ", "password='"][..]),
     ) {
         let after = if before.ends_with('\'') { "'" } else { "" };
         let masked = masked_line(&format!("+ x {before}{password}{after} y"));
-        // What may be a list is hidden to its end.
+        // A value that looks like an unclosed list is redacted to the end of the line.
         let is_list = password.starts_with(['[', '{', '(']);
         prop_assert!(!masked.contains(&password) && (is_list || masked.ends_with(" y")), "{}", masked);
     }

@@ -1,55 +1,59 @@
-//! Where a value ends that stands behind a telling name: quoted in any way, escaped as often as a log was quoted once more, or
-//! bare. Errs on the side of secrets: a quote that nothing closes goes on to the end of the line.
+//! Finds the end of a secret value in a log line. The value may be unquoted, quoted, or quoted and escaped repeatedly.
+//!
+//! A value with an unclosed quote extends to the end of the line.
 
-/// What may stand behind a quote that ends a bare value: anything else is a sign of the value.
+/// A quote ends an unquoted value only if one of these bytes follows. Otherwise the quote is part of the value.
 const AFTER_QUOTE: &[u8] = b" \t\r,;:}])>&|\\\"'`";
 
-/// Returns where the value ends that starts at an offset, its quotes included.
-pub(super) fn value_end(text: &str, at: usize) -> usize {
+/// Returns the end of the value that starts at `offset`, including its closing quote.
+pub(super) fn value_end(text: &str, offset: usize) -> usize {
     let bytes = text.as_bytes();
-    // Bash writes what has control characters as $'…'.
-    let start = at + usize::from(bytes[at..].starts_with(b"$'"));
-    let escapes = backslashes(bytes, start);
+    // Bash quotes values with control characters as $'…'.
+    let start = offset + usize::from(bytes[offset..].starts_with(b"$'"));
+    let escapes = count_backslashes(bytes, start);
     match bytes.get(start + escapes) {
         Some(quote @ (b'"' | b'\'')) => quoted_end(bytes, start + escapes + 1, *quote, escapes),
+        // A list of numbers, which is how Go prints a byte slice.
         Some(b'[') if bytes.get(start + 1).is_some_and(u8::is_ascii_digit) => {
             text[start..].find(']').map_or(text.len(), |end| start + end + 1)
         }
-        _ => bare_end(text, at),
+        _ => unquoted_end(text, offset),
     }
 }
 
-/// Returns how many backslashes stand at an offset.
-fn backslashes(bytes: &[u8], at: usize) -> usize {
-    bytes[at..].iter().take_while(|byte| **byte == b'\\').count()
+/// Counts the consecutive backslashes at `offset`.
+fn count_backslashes(bytes: &[u8], offset: usize) -> usize {
+    bytes[offset..].iter().take_while(|byte| **byte == b'\\').count()
 }
 
-/// Returns the end of a value behind its opening quote, which so many backslashes escape. Each time a text is quoted once
-/// more the backslashes before a quote double and one is added: a quote inside has more of them than the one that closes.
+/// Returns the end of a quoted value. `from` is just after the opening quote, which had `escapes` backslashes.
+///
+/// Each round of escaping turns n backslashes before a quote into 2n + 1, so a quote inside the value has more of them
+/// than the closing quote.
 fn quoted_end(bytes: &[u8], from: usize, quote: u8, escapes: usize) -> usize {
-    let mut at = from;
-    let mut run = 0;
-    while at < bytes.len() {
-        let byte = bytes[at];
-        at += 1;
+    let mut offset = from;
+    let mut backslashes = 0;
+    while offset < bytes.len() {
+        let byte = bytes[offset];
+        offset += 1;
         if byte == b'\\' {
-            run += 1;
+            backslashes += 1;
             continue;
         }
-        if byte == quote && (run < escapes || run % (2 * (escapes + 1)) == escapes) {
-            match goes_on(&bytes[at..], quote, at == from + 1) {
-                Some(more) if escapes == 0 => at += more,
-                _ => return at,
+        if byte == quote && (backslashes < escapes || backslashes % (2 * (escapes + 1)) == escapes) {
+            match quote_escape_length(&bytes[offset..], quote, offset == from + 1) {
+                Some(length) if escapes == 0 => offset += length,
+                _ => return offset,
             }
         }
-        run = 0;
+        backslashes = 0;
     }
     bytes.len()
 }
 
-/// Returns how many signs lie between the quote that closed and what still belongs to the value: SQL and YAML double a
-/// quote, a shell writes one as `'\''`.
-fn goes_on(after: &[u8], quote: u8, is_empty: bool) -> Option<usize> {
+/// Returns the number of bytes to skip if an apparent closing quote is really an escape.
+/// SQL and YAML double the quote, and a shell writes `'\''`.
+fn quote_escape_length(after: &[u8], quote: u8, is_empty: bool) -> Option<usize> {
     match after {
         [b'\\', b'\'' | b'"', open, ..] if *open == quote => Some(3),
         [double, ..] if *double == quote && !is_empty => Some(1),
@@ -57,18 +61,18 @@ fn goes_on(after: &[u8], quote: u8, is_empty: bool) -> Option<usize> {
     }
 }
 
-/// Returns the end of a value without quotes: white space, or a quote around it and its name.
-fn bare_end(text: &str, from: usize) -> usize {
+/// Returns the end of an unquoted value: the next whitespace, or the closing quote of a string that encloses it.
+fn unquoted_end(text: &str, from: usize) -> usize {
     let bytes = text.as_bytes();
-    for (offset, c) in text[from..].char_indices() {
-        let at = from + offset;
+    for (index, c) in text[from..].char_indices() {
+        let offset = from + index;
         if c.is_whitespace() {
-            return at;
+            return offset;
         }
-        let is_last = || bytes.get(at + 1).is_none_or(|next| AFTER_QUOTE.contains(next));
-        if matches!(c, '"' | '\'' | '`') && is_last() {
-            let escapes = bytes[from..at].iter().rev().take_while(|byte| **byte == b'\\').count();
-            return at - escapes;
+        let is_closing = || bytes.get(offset + 1).is_none_or(|next| AFTER_QUOTE.contains(next));
+        if matches!(c, '"' | '\'' | '`') && is_closing() {
+            let escapes = bytes[from..offset].iter().rev().take_while(|byte| **byte == b'\\').count();
+            return offset - escapes;
         }
     }
     text.len()
@@ -79,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn knows_where_a_value_ends_however_it_is_quoted() {
+    fn finds_the_end_of_a_value_in_every_quoting_style() {
         for (text, rest) in [
             ("abc def", " def"),
             ("abc\"} x", "\"} x"),

@@ -1,10 +1,10 @@
-//! What counts as a secret, on objects that hold some.
+//! Tests which values of an object count as secrets.
 
 use super::*;
 use serde_json::json;
 
 #[test]
-fn finds_variables_and_options_with_telling_names() {
+fn finds_variables_and_options_with_sensitive_names() {
     let object = json!({"containerOptions": {
         "env": [
             {"name": "AWS_SECRET_ACCESS_KEY", "value": "sesame"},
@@ -18,10 +18,10 @@ fn finds_variables_and_options_with_telling_names() {
 
 #[test]
 fn finds_the_password_in_an_endpoint_with_and_without_a_scheme() {
-    let of = |url: &str| secret_values(&json!({"s3": {"endpointUrl": url}}));
-    assert_eq!(of("https://key:open/sesame@minio:9000"), ["key:open/sesame", "open/sesame"]);
-    assert_eq!(of("key:sesame@minio:9000"), ["key:sesame", "sesame"]);
-    assert!(of("https://minio:9000").is_empty());
+    let secrets_in = |url: &str| secret_values(&json!({"s3": {"endpointUrl": url}}));
+    assert_eq!(secrets_in("https://key:open/sesame@minio:9000"), ["key:open/sesame", "open/sesame"]);
+    assert_eq!(secrets_in("key:sesame@minio:9000"), ["key:sesame", "sesame"]);
+    assert!(secrets_in("https://minio:9000").is_empty());
 }
 
 #[test]
@@ -45,7 +45,7 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
 }
 
 #[test]
-fn keys_speak_of_secrets_however_they_are_written() {
+fn recognizes_sensitive_keys_in_any_spelling() {
     for key in ["password", "passwd", "accessKey", "secret-key", "SECRET_ID", "x/api.key", "clientSecret"] {
         assert!(speaks_of_secrets(key), "{key}");
     }
@@ -55,7 +55,7 @@ fn keys_speak_of_secrets_however_they_are_written() {
 }
 
 #[test]
-fn finds_every_form_a_secret_is_written_in() {
+fn encodings_include_escaped_forms_and_single_lines() {
     let found = crate::redact::encodings("it's a: \"sec\"\nsecond line\nx");
     for form in ["it''s a: \"sec\"", "it's a: \\\"sec\\\"", "second line"] {
         assert!(found.contains(&form.to_owned()), "{form}: {found:?}");
@@ -64,7 +64,7 @@ fn finds_every_form_a_secret_is_written_in() {
 }
 
 #[test]
-fn knows_a_value_whose_base64_is_wrapped() {
+fn decodes_wrapped_base64() {
     let secret =
         json!({"apiVersion": "v1", "kind": "Secret", "data": {"password": "c2VzYW1lLXN0cmVl\ndC1odW50ZXItMg==\n"}});
     assert!(secret_values(&secret).contains(&"sesame-street-hunter-2".to_owned()));

@@ -1,0 +1,94 @@
+//! Simulates a client-side apply: a three-way merge of the last applied manifest, the new one and the live object.
+//!
+//! Custom resources use JSON merge patch (RFC 7386). Built-in kinds use strategic merge patch, which merges some lists
+//! item by item. A field is only removed if the last apply sent it, or if it is set to null.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::managed_fields::{PathElement, item_step};
+use super::server_side_apply::lists;
+use crate::preview::schema::{ListMerge, Node};
+
+/// Returns the object after applying `sent`.
+///
+/// `last` is the last applied manifest, or null if unknown. `node` is the schema, given for built-in kinds only.
+// RENAME: three_way_merge
+pub(crate) fn three_way(last: &Value, sent: &Value, live: &Value, node: Option<&Node>) -> Value {
+    match (sent, live, node) {
+        (Value::Object(sent), Value::Object(live), _) => {
+            let mut merged = live.clone();
+            merged.retain(|key, _| match sent.get(key) {
+                Some(value) => !value.is_null(),
+                None => last.get(key).is_none(),
+            });
+            for (key, value) in sent.iter().filter(|(_, value)| !value.is_null()) {
+                let last = last.get(key).unwrap_or(&Value::Null);
+                let child = node.map(|node| node.field(key));
+                let new = live.get(key).map_or_else(|| value.clone(), |live| three_way(last, value, live, child));
+                merged.insert(key.clone(), new);
+            }
+            Value::Object(merged)
+        }
+        (Value::Array(sent), Value::Array(live), Some(node)) if node.client != ListMerge::Atomic => {
+            Value::Array(merge_items(last, sent, live, node))
+        }
+        _ => sent.clone(),
+    }
+}
+
+/// Merges lists by key, and removes the items that were sent last time but not now.
+fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &Node) -> Vec<Value> {
+    let merge = &node.client;
+    let last = last.as_array().map(Vec::as_slice).unwrap_or_default();
+    let in_last = index_by_key(last, merge);
+    let in_sent = index_by_key(sent, merge);
+    let is_dropped = |item: &Value| {
+        let key = item_step(item, merge);
+        in_last.contains_key(&key) && !in_sent.contains_key(&key)
+    };
+    let remaining: Vec<Value> = live.iter().filter(|item| !is_dropped(item)).cloned().collect();
+    lists(&remaining, sent, merge, |live, sent| {
+        let last = in_last.get(&item_step(sent, merge)).copied().unwrap_or(&Value::Null);
+        three_way(last, sent, live, Some(node.element()))
+    })
+}
+
+/// Indexes list items by merge key. Among duplicates, the first wins.
+fn index_by_key<'a>(list: &'a [Value], merge: &ListMerge) -> BTreeMap<Option<PathElement>, &'a Value> {
+    list.iter().rev().map(|item| (item_step(item, merge), item)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn removes_only_fields_that_the_last_apply_sent() {
+        let last = json!({"s": {"a": 1, "b": 2}});
+        let sent = json!({"s": {"b": 3}});
+        let live = json!({"s": {"a": 1, "b": 2, "c": 9}, "t": [1]});
+        let merge_with = |last| three_way(last, &sent, &live, None);
+        assert_eq!(merge_with(&last), json!({"s": {"b": 3, "c": 9}, "t": [1]}));
+        assert_eq!(merge_with(&Value::Null), json!({"s": {"a": 1, "b": 3, "c": 9}, "t": [1]}));
+    }
+
+    #[test]
+    fn a_list_is_replaced_and_a_null_removes() {
+        let sent = json!({"l": [1], "n": null});
+        let live = json!({"l": [1, 2], "n": 5});
+        assert_eq!(three_way(&Value::Null, &sent, &live, None), json!({"l": [1]}));
+    }
+
+    #[test]
+    fn finalizers_of_built_in_kinds_merge_item_by_item() {
+        let last = json!({"metadata": {"finalizers": ["a", "b"]}});
+        let sent = json!({"metadata": {"finalizers": ["b"]}});
+        let live = json!({"metadata": {"finalizers": ["a", "b", "other"]}});
+        let schema = crate::preview::schema::Schema::unknown();
+        let merged = three_way(&last, &sent, &live, Some(&schema.root));
+        assert_eq!(merged, json!({"metadata": {"finalizers": ["b", "other"]}}));
+    }
+}

@@ -1,0 +1,82 @@
+//! Detects changes to immutable fields, which make the whole apply fail.
+//! Only the rules that Kubernetes enforces on every cluster are modelled.
+
+use serde_json::Value;
+
+use super::builtin;
+use super::builtin::{FieldLists, TABLES};
+use crate::model::object::ObjectId;
+use crate::preview::Change;
+use crate::preview::diff::differences;
+use crate::preview::diff::field_path::within;
+use crate::preview::diff::normalize::comparable;
+use crate::preview::schema::Schema;
+
+/// Returns the paths of the changes that the API server refuses.
+// RENAME: changed_fields
+pub(crate) fn refused(id: &ObjectId, live: &Value, predicted: &Value, schema: &Schema) -> Vec<String> {
+    let changes = differences(&comparable(live), &comparable(predicted), &schema.root);
+    changes.into_iter().filter(|change| is_refused(id, live, change)).map(|change| change.path).collect()
+}
+
+fn is_refused(id: &ObjectId, live: &Value, change: &Change) -> bool {
+    let kind = builtin::kind(id);
+    let is_listed_in =
+        |lists: &FieldLists| lists.get(&kind).into_iter().flatten().any(|outer| within(&change.pointer, outer));
+    (kind == "/PersistentVolumeClaim" && is_claim_change_refused(live, change))
+        || (is_listed_in(&TABLES.immutable) && !is_listed_in(&TABLES.mutable))
+        || (is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true)))
+        || (is_listed_in(&TABLES.set_once) && change.before.is_some())
+}
+
+/// The spec of a PVC is immutable, except that a bound claim may grow or change its volume attributes class,
+/// and a claim without a storage class may get one.
+fn is_claim_change_refused(live: &Value, change: &Change) -> bool {
+    let is_bound = live.pointer("/status/phase").and_then(Value::as_str) == Some("Bound");
+    let is_size = within(&change.pointer, "/spec/resources/requests");
+    let annotation = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
+    let sets_first_class = change.pointer == "/spec/storageClassName"
+        && change.before.is_none()
+        && live.pointer(annotation).is_none_or(|class| Some(class) == change.after.as_ref());
+    if sets_first_class {
+        return false;
+    }
+    let may_change = is_size || within(&change.pointer, "/spec/volumeAttributesClassName");
+    within(&change.pointer, "/spec") && (!may_change || !is_bound || (is_size && shrinks(change)))
+}
+
+/// Returns whether a size gets smaller.
+fn shrinks(change: &Change) -> bool {
+    let bytes = |value: &Option<Value>| {
+        let text = value.as_ref()?.as_str()?;
+        crate::model::quantity::Quantity::parse(text).ok().map(|quantity| quantity.bytes())
+    };
+    matches!((bytes(&change.before), bytes(&change.after)), (Some(before), Some(after)) if after < before)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::object::Object;
+    use serde_json::json;
+
+    fn claim(size: &str, class: &str, phase: &str) -> Value {
+        json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "b"}, "status": {"phase": phase},
+            "spec": {"storageClassName": class, "resources": {"requests": {"storage": size}}}})
+    }
+
+    #[test]
+    fn a_bound_claim_may_grow_and_nothing_else() {
+        let live = claim("1Gi", "fast", "Bound");
+        let id = Object::new(live.clone()).id;
+        let refused_fields = |live: &Value, new: &Value| refused(&id, live, new, &Schema::unknown());
+        assert_eq!(refused_fields(&live, &claim("2Gi", "fast", "Bound")), [""; 0]);
+        assert_eq!(refused_fields(&live, &claim("500Mi", "fast", "Bound")), ["spec.resources.requests.storage"]);
+        assert_eq!(refused_fields(&live, &claim("1Gi", "slow", "Bound")), ["spec.storageClassName"]);
+        let mut without_class = live.clone();
+        without_class["spec"].as_object_mut().unwrap().remove("storageClassName");
+        assert_eq!(refused_fields(&without_class, &live), [""; 0]);
+        let pending = claim("1Gi", "fast", "Pending");
+        assert_eq!(refused_fields(&pending, &claim("2Gi", "fast", "Pending")), ["spec.resources.requests.storage"]);
+    }
+}

@@ -1,0 +1,130 @@
+//! Handles an apply that the API server refuses.
+//!
+//! The object then stays unchanged, unless a force option makes the controller delete and recreate it.
+
+use super::builtin;
+use crate::model::finding::Finding;
+use crate::preview::controller::prune::loss;
+use crate::preview::object::prediction::{ApplyInput, Prediction};
+use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview, argocd, flux};
+
+// Finding IDs.
+const NULL_ID: &str = "null-refused";
+const UNDECLARED_ID: &str = "field-undeclared";
+const DRY_RUN_ID: &str = "dry-run-refused";
+const IMMUTABLE_ID: &str = "immutable-field";
+const REFUSAL_IDS: [&str; 4] = [IMMUTABLE_ID, NULL_ID, UNDECLARED_ID, DRY_RUN_ID];
+pub(crate) const RECREATES_ID: &str = "recreates-object";
+
+/// Why the API server refuses an apply.
+pub(crate) struct ApplyRefusal {
+    /// The ID of the finding that reports it.
+    id: &'static str,
+    why: String,
+    /// Whether the object fails validation. Controllers recreate such objects, but not those that admission denies.
+    is_invalid: bool,
+}
+
+impl ApplyRefusal {
+    /// Returns the first reason that applies, in the order of the parameters. The slices hold field paths.
+    // RENAME: first_reason
+    pub(crate) fn of(
+        undeclared: &[String],
+        immutable: &[String],
+        nulls: &[String],
+        dry_run: Option<String>,
+    ) -> Option<Self> {
+        let reasons = [
+            (UNDECLARED_ID, undeclared, "is not declared in the schema of its kind"),
+            (IMMUTABLE_ID, immutable, "cannot be changed"),
+            (NULL_ID, nulls, "becomes null, which the API server rejects"),
+        ];
+        for (id, paths, problem) in reasons {
+            if !paths.is_empty() {
+                return Some(Self { id, why: format!("{} {problem}", quoted(paths)), is_invalid: id != UNDECLARED_ID });
+            }
+        }
+        let why = dry_run?;
+        // Both phrases come from the API server's validation errors.
+        let is_invalid = why.contains("immutable") || why.contains("is invalid");
+        Some(Self { id: DRY_RUN_ID, why, is_invalid })
+    }
+}
+
+/// Returns whether the apply of an object is refused.
+pub(crate) fn is_refused(preview: &ObjectPreview) -> bool {
+    preview.findings.iter().any(|finding| REFUSAL_IDS.contains(&finding.id))
+}
+
+/// Reports a refused update in `preview`, and returns the prediction adjusted for it.
+// RENAME: adjust_update
+pub(crate) fn settle(
+    input: &ApplyInput<'_>,
+    prediction: Prediction,
+    refusal: Option<ApplyRefusal>,
+    preview: &mut ObjectPreview,
+) -> Prediction {
+    let Some(ApplyRefusal { id, why, is_invalid }) = refusal else { return prediction };
+    if is_forced(input) && is_invalid {
+        let message = format!("{why}: the object is deleted and recreated (force)");
+        preview.findings.push(Finding::warn(RECREATES_ID, message));
+        preview.findings.extend(loss(input.id).filter(|_| !input.id.is_secret()));
+        let mut value = input.sent.clone();
+        builtin::defaulted(input.id, input.schema, &mut value);
+        return Prediction { value, ..prediction };
+    }
+    if id == DRY_RUN_ID {
+        preview.basis = Basis::ServerVerified;
+    }
+    let message = format!("{why}: the apply fails, and nothing in this object changes");
+    let finding = Finding::warn(id, message);
+    preview.findings.push(if id == NULL_ID { finding.hint("leave the empty field out of Git") } else { finding });
+    Prediction {
+        value: input.live.clone(),
+        skip_reason: Some(format!("the API server rejects the apply: {why}")),
+        ..prediction
+    }
+}
+
+/// Reports a refused creation in `preview`, and discards its effective changes.
+// RENAME: adjust_creation
+pub(crate) fn unmade(refusal: Option<ApplyRefusal>, preview: &mut ObjectPreview) {
+    let Some(ApplyRefusal { id, why, .. }) = refusal else { return };
+    let message = format!("{why}: the apply fails, and the object is not created");
+    preview.findings.push(Finding::warn(id, message));
+    preview.effective.clear();
+    preview.action = Action::Unchanged;
+    if id == DRY_RUN_ID {
+        preview.basis = Basis::ServerVerified;
+    }
+}
+
+/// Joins paths with commas, each in backticks.
+// RENAME: quote_paths
+pub(crate) fn quoted(paths: &[String]) -> String {
+    format!("`{}`", paths.join("`, `"))
+}
+
+/// Returns whether the controller deletes and recreates an object whose update is invalid.
+fn is_forced(input: &ApplyInput<'_>) -> bool {
+    match input.controller.method {
+        ApplyMethod::Flux => {
+            let by_annotation =
+                flux::says(input.sent, "force", "enabled") || flux::says(input.live, "force", "enabled");
+            input.controller.flux.force || by_annotation
+        }
+        ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => argocd::is_forced(input),
+    }
+}
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undeclared_field_named_immutable_is_no_reason_to_recreate() {
+        let fields = ["spec.immutable".to_owned()];
+
+        assert!(!ApplyRefusal::of(&fields, &[], &[], None).unwrap().is_invalid);
+        assert!(ApplyRefusal::of(&[], &fields, &[], None).unwrap().is_invalid);
+    }
+}

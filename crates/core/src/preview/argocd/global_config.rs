@@ -1,0 +1,56 @@
+//! Fallbacks for when `argocd-cm`, the global configuration of Argo CD, was not read.
+//!
+//! That ConfigMap sets the resource tracking method and the differences that all Applications ignore.
+//! An unread ConfigMap is not the same as an empty one, so the preview reports its assumptions.
+
+use serde_json::Value;
+
+use super::settings::ArgoSettings;
+use super::tracking::Tracking;
+use crate::model::finding::Finding;
+use crate::model::live::Trouble;
+use crate::model::object::ObjectId;
+
+/// Returns the ID of `argocd-cm`. The namespace defaults to `argocd`.
+// RENAME: config_map_id
+pub(crate) fn config_map(namespace: Option<&str>) -> ObjectId {
+    ObjectId::within(("", "v1", "ConfigMap"), (namespace.unwrap_or("argocd"), "argocd-cm"))
+}
+
+/// Infers the tracking method from live objects, and returns findings about the settings that remain unknown.
+// RENAME: infer_global_settings
+pub(crate) fn without_map<'a>(
+    argo: &mut ArgoSettings,
+    error: &Trouble,
+    mut live: impl Iterator<Item = &'a Value>,
+) -> Vec<Finding> {
+    let Some(application) = &argo.identity else { return Vec::new() };
+    let tracking = live.find_map(|value| Tracking::seen(value, &application.name));
+    let mut findings = vec![unknown_ignore_rules_finding(argo, error)];
+    match tracking {
+        Some(tracking) => argo.tracking = tracking,
+        None => findings.push(assumed_tracking_finding(error)),
+    }
+    findings
+}
+
+fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &Trouble) -> Finding {
+    let is_failure = error.reason.is_failure();
+    let is_respected = argo.respects_ignored();
+    let consequence =
+        if is_respected { "the sync leaves those fields alone" } else { "the sync resets those fields all the same" };
+    let message = format!(
+        "`argocd-cm` was not read ({}), so the differences that it ignores for all Applications are not known; {consequence}",
+        error.fact
+    );
+    let finding = if is_failure && is_respected { Finding::warn } else { Finding::note };
+    error.hint.iter().fold(finding("ignored-not-read", message), Finding::hint)
+}
+
+fn assumed_tracking_finding(error: &Trouble) -> Finding {
+    let message = format!(
+        "`argocd-cm` was not read ({}), and no live object shows how Argo CD tracks its objects: assuming annotations, the default since Argo CD 3.0",
+        error.fact
+    );
+    Finding::note("tracking-assumed", message).hint("grant `get` on the ConfigMap `argocd-cm`")
+}

@@ -1,0 +1,226 @@
+//! Predicts how an Argo CD sync changes an object, whether the sync is automated or manual.
+//!
+//! Argo CD uses client-side apply by default. Sync options select a forced server-side apply or a replacement instead.
+//! Hooks are skipped, and so are ignored fields if `RespectIgnoreDifferences=true` is set.
+
+pub(super) mod global_config;
+pub(super) mod project;
+pub(super) mod settings;
+pub(super) mod tracking;
+
+use serde_json::Value;
+
+use self::settings::SYNC_OPTIONS;
+use crate::model::finding::Finding;
+use crate::preview::ApplyMethod;
+use crate::preview::api_server::client_side_apply::three_way;
+use crate::preview::api_server::managed_fields::{FieldManager, managers};
+use crate::preview::api_server::server_side_apply::FieldOwnership;
+use crate::preview::controller::ignore_rules::{FilteredManifest, without_ignored};
+use crate::preview::diff::field_path::FieldPath;
+use crate::preview::diff::normalize::{LAST_APPLIED, annotation, last_applied};
+use crate::preview::identity::is_built_in;
+use crate::preview::object::prediction::{ApplyInput, Prediction, server_side, without_managers};
+
+const MANAGER: &str = ApplyMethod::ArgoCd.field_manager();
+/// The manager of a client-side apply by kubectl.
+const KUBECTL: &str = "kubectl-client-side-apply";
+
+/// Returns the type of an Argo CD or Helm hook, or `None` for an ordinary object.
+// RENAME: hook_type
+pub(crate) fn hook(value: &Value) -> Option<&str> {
+    let helm_hook = || annotation(value, "helm.sh/hook").filter(|hook| *hook != "crd-install");
+    annotation(value, "argocd.argoproj.io/hook").or_else(helm_hook)
+}
+
+/// Explains why the preview shows no change for a hook.
+// RENAME: hook_skip_reason
+pub(crate) fn left(hook: &str) -> String {
+    format!("a hook (`{hook}`): Argo CD does not compare it with Git")
+}
+
+/// Returns whether the object's annotation sets a sync option, in Git or in the cluster.
+fn has_object_option(input: &ApplyInput<'_>, option: &str) -> bool {
+    let options = |object| annotation(object, SYNC_OPTIONS).unwrap_or_default();
+    [input.sent, input.live].into_iter().any(|object| options(object).split(',').any(|value| value.trim() == option))
+}
+
+/// Returns whether the sync replaces an object instead of applying it.
+fn is_replaced(input: &ApplyInput<'_>) -> bool {
+    input.controller.argo.has_option("Replace=true") || has_object_option(input, "Replace=true")
+}
+
+/// Returns whether the sync deletes and recreates an object that it cannot update.
+///
+/// A server-side apply never does, nor does the replacement of a kind whose deletion cascades to other objects.
+/// `Force` only has an effect on the object, not on the Application.
+pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
+    let supports_force = if is_replaced(input) {
+        !["CustomResourceDefinition", "Namespace"].contains(&input.id.kind.as_str())
+    } else {
+        method_of(input.sent, input.controller.method) == ApplyMethod::ArgoCd
+    };
+    supports_force && has_object_option(input, "Force=true")
+}
+
+/// Returns the apply method for one object. Its sync options override the `method` of the Application.
+// RENAME: apply_method_for
+pub(crate) fn method_of(sent: &Value, method: ApplyMethod) -> ApplyMethod {
+    let options = annotation(sent, SYNC_OPTIONS).unwrap_or_default();
+    let value = options.split(',').map(str::trim).find_map(|option| option.strip_prefix("ServerSideApply="));
+    match (method, value) {
+        (ApplyMethod::Flux, _) => ApplyMethod::Flux,
+        (_, Some("true")) => ApplyMethod::ArgoCdSsa,
+        (_, Some("false")) => ApplyMethod::ArgoCd,
+        (method, _) => method,
+    }
+}
+
+/// Predicts the object after the sync.
+pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
+    if let Some(hook) = hook(input.sent) {
+        return Prediction::skipped(input.live, left(hook));
+    }
+    let FilteredManifest { sent, skip_reason, findings } = without_ignored(input);
+    let mut prediction = if is_replaced(input) {
+        predict_replacement(input, &sent)
+    } else if method_of(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
+        predict_server_side(input, &sent)
+    } else {
+        predict_client_side(input, &sent)
+    };
+    prediction.skip_reason = skip_reason.or(prediction.skip_reason);
+    prediction.findings.extend(findings);
+    prediction
+}
+
+fn predict_client_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
+    let value = client_apply(input, sent);
+    let managers = managers(input.live).unwrap_or_default();
+    let dry_run_ownership = FieldOwnership::of(&managers, |manager| manager.is_apply && manager.name == MANAGER);
+    let mut prediction = Prediction::of(input, value, server_side(input, sent, &dry_run_ownership));
+    if last_applied(input.live).is_none() {
+        let why = format!("the live object has no `{LAST_APPLIED}`: a client-side apply removes no field");
+        prediction.skip_reason = Some(why);
+    }
+    prediction
+}
+
+fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
+    let Some(managers) = managers(input.live) else {
+        return without_managers(input, sent);
+    };
+    let dry_run_ownership = FieldOwnership::of(&managers, |manager| manager.is_apply && manager.name == MANAGER);
+    let is_migration_off = input.controller.argo.has_option("ClientSideApplyMigration=false");
+    let is_controller = |manager: &FieldManager| {
+        (manager.is_apply && manager.name == MANAGER) || is_migrated(manager, !is_migration_off)
+    };
+    let value = server_side(input, sent, &FieldOwnership::of(&managers, is_controller));
+    Prediction::of(input, value, server_side(input, sent, &dry_run_ownership))
+}
+
+/// Returns whether a server-side apply takes over the fields of `manager`.
+///
+/// It takes over from the manager of the last client-side apply, and from kubectl unless migration is off.
+fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
+    let path = ["metadata", "annotations", LAST_APPLIED].map(str::to_owned);
+    let is_client_side_manager = manager.fields.contains(&path) || (is_kubectl_migrated && manager.name == KUBECTL);
+    !manager.is_apply && manager.subresource.is_empty() && is_client_side_manager
+}
+
+fn client_apply(input: &ApplyInput<'_>, sent: &Value) -> Value {
+    let last = last_applied(input.live).unwrap_or(Value::Null);
+    three_way(&last, sent, input.live, Some(&input.schema.root).filter(|_| is_built_in(input.id)))
+}
+
+/// Predicts `Replace=true`: only the manifest and the fields that the server generates remain.
+fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
+    let mut value = sent.clone();
+    for pointer in ["/status", "/metadata/uid", "/metadata/resourceVersion", "/metadata/creationTimestamp"] {
+        let path = FieldPath::parse(pointer);
+        if let Some(generated) = path.get(input.live) {
+            path.set(&mut value, generated.clone());
+        }
+    }
+    let mut prediction = Prediction { dry_run: None, ..Prediction::of(input, value.clone(), value) };
+    let message = "`Replace=true`: the whole object is replaced, and changes by others are lost";
+    prediction.findings.push(Finding::warn("replaces-object", message));
+    if is_forced(input) {
+        let message = "`Force=true` with `Replace=true`: the object is deleted and recreated";
+        prediction.findings.push(Finding::warn("recreates-object", message));
+    }
+    prediction
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use crate::preview::controller::controller;
+    use crate::preview::fixtures::{application, applied, cluster, live, options, previewed, root};
+    use crate::preview::{Action, ApplyMethod, preview};
+
+    #[test]
+    fn reports_an_ignored_field_without_a_last_applied_annotation() {
+        let before = cluster(3, &json!({}));
+        let after = cluster(4, &json!({}));
+        let mut owner = application(&["RespectIgnoreDifferences=true"]);
+        owner["spec"]["ignoreDifferences"] = json!([{"group": "*", "kind": "*", "jsonPointers": ["/spec/pxc/size"]}]);
+        let mut object = applied(&before, ApplyMethod::ArgoCd);
+        object["metadata"]["annotations"].as_object_mut().unwrap().remove(super::LAST_APPLIED);
+        let live = live(&[object], owner.clone());
+        let root_change = root(&[&before], &[&after]);
+        let preview = preview(&root_change, &controller(&[owner], &live, &root_change, None), &live, &options());
+        let messages: Vec<String> = preview.objects[0].findings.iter().map(|finding| finding.fact.clone()).collect();
+        let why = "`spec.ignoreDifferences[0]` leaves `spec.pxc.size` alone";
+        assert!(messages.iter().any(|message| message.contains(why)), "{messages:?}");
+    }
+
+    #[test]
+    fn reset_to_a_default_is_unsure_under_server_side_apply_without_another_change() {
+        let deployment = |replicas: &Value, paused: bool| {
+            let labels = json!({"app": "front"});
+            let pod = json!({"metadata": {"labels": labels}, "spec": {"containers": [{"name": "a", "image": "b:1"}]}});
+            let spec =
+                json!({"replicas": replicas, "paused": paused, "selector": {"matchLabels": labels}, "template": pod});
+            let mut deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "front", "namespace": "pxc"}, "spec": spec});
+            deployment["spec"].as_object_mut().unwrap().retain(|_, value| !value.is_null());
+            deployment
+        };
+        let action = |method: ApplyMethod, paused: bool| {
+            let before = deployment(&json!(2), false);
+            let after = deployment(&Value::Null, paused);
+            let sync_options: &[&str] = if method == ApplyMethod::ArgoCd { &[] } else { &["ServerSideApply=true"] };
+            let live = live(&[applied(&before, method)], application(sync_options));
+            previewed(&root(&[&before], &[&after]), &live, method, &options()).objects[0].action
+        };
+        assert_eq!(action(ApplyMethod::ArgoCdSsa, false), Action::CannotTell);
+        assert_eq!(action(ApplyMethod::ArgoCdSsa, true), Action::Change);
+        assert_eq!(action(ApplyMethod::ArgoCd, false), Action::Change);
+    }
+
+    #[test]
+    fn force_recreates_only_what_a_client_side_apply_or_a_replacement_cannot_change() {
+        let claim = |class: &str| {
+            json!({"apiVersion": "v1", "kind": "PersistentVolumeClaim", "metadata": {"name": "buffer", "namespace": "pxc"},
+                "spec": {"storageClassName": class}})
+        };
+        let is_recreated = |application_options: &[&str], object_options: &str| {
+            let before = claim("fast");
+            let owner = application(application_options);
+            let mut after = claim("slow");
+            after["metadata"]["annotations"] = json!({super::SYNC_OPTIONS: object_options});
+            let live = live(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
+            let root_change = root(&[&before], &[&after]);
+            let preview = preview(&root_change, &controller(&[owner], &live, &root_change, None), &live, &options());
+            let ids: Vec<&str> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
+            assert_ne!(ids.contains(&"recreates-object"), ids.contains(&"immutable-field"), "{ids:?}");
+            ids.contains(&"recreates-object")
+        };
+        assert!(is_recreated(&[], "Force=true"));
+        assert!(is_recreated(&["ServerSideApply=true"], "Force=true, ServerSideApply=false"));
+        assert!(is_recreated(&["ServerSideApply=true"], "Force=true, Replace=true"));
+        assert!(!is_recreated(&["ServerSideApply=true"], "Force=true"));
+        assert!(!is_recreated(&["Force=true"], "Prune=false"));
+    }
+}

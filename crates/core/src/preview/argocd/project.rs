@@ -1,0 +1,130 @@
+//! Restrictions of an Argo CD `AppProject` that can block a sync: sync windows and required commit signatures.
+//!
+//! The time of the merge is unknown, so windows are listed without checking whether they are open.
+
+use serde_json::Value;
+
+use super::settings::ArgoSettings;
+use crate::discovery::argo::asks_for_signatures;
+use crate::model::finding::Finding;
+use crate::model::live::Live;
+use crate::preview::controller::RootController;
+use crate::preview::controller::owner::{read, remark};
+use crate::preview::controller::selector::{SelectorMatch, fits, of_glob};
+use crate::preview::controller::settings::strings;
+
+/// Returns warnings about the project's restrictions, or a finding that the project was not read.
+pub(crate) fn findings(controller: &RootController, live: &Live) -> Vec<Finding> {
+    let Some(owner) = controller.owner.as_ref().filter(|_| !controller.method.is_flux()) else { return Vec::new() };
+    let id = controller.argo.project_id();
+    let unread = |why: &str| format!("whether a sync window blocks the sync is not known: `{id}` was not read ({why})");
+    let project = match read(live, &id) {
+        Ok(Some(project)) => project,
+        Ok(None) => return vec![Finding::note("windows-not-read", unread("it does not exist"))],
+        Err(error) => return vec![remark("windows-not-read", unread(&error.fact), &error)],
+    };
+    let windows = project.pointer("/spec/syncWindows").and_then(Value::as_array).into_iter().flatten();
+    let descriptions: Vec<String> =
+        windows.filter(|window| window_applies(window, &controller.argo)).map(describe_window).collect();
+    let message = format!(
+        "sync windows of `{id}` apply to `{owner}`: {}; merging changes nothing while they block its sync",
+        descriptions.join(", ")
+    );
+    let windows = (!descriptions.is_empty()).then(|| Finding::warn("sync-windows", message));
+    let signatures = asks_for_signatures(project).map(|field| {
+        let message = format!("`{id}` asks for signed commits (`{field}`): `{owner}` syncs neither an unsigned commit nor an unsigned merge");
+        Finding::warn("signature-required", message)
+    });
+    windows.into_iter().chain(signatures).collect()
+}
+
+/// Returns whether a window selects the Application: by any of its non-empty lists, or by all with `andOperator`.
+fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
+    let names: Vec<&str> = settings.name().into_iter().collect();
+    let namespaces: Vec<&str> = settings.namespace.iter().map(String::as_str).collect();
+    let clusters: Vec<&str> = settings.clusters.iter().map(String::as_str).collect();
+    let lists = [("applications", names), ("namespaces", namespaces), ("clusters", clusters)];
+    let mut matches = lists.iter().filter_map(|(list, values)| {
+        let patterns = strings(window.get(list));
+        (!patterns.is_empty())
+            .then(|| values.iter().any(|text| patterns.iter().any(|pattern| may_match_glob(text, pattern))))
+    });
+    let needs_all = window.get("andOperator") == Some(&Value::Bool(true));
+    if needs_all { matches.all(|is_match| is_match) } else { matches.any(|is_match| is_match) }
+}
+
+/// Matches a glob. A glob with unsupported syntax counts as a match.
+fn may_match_glob(text: &str, pattern: &str) -> bool {
+    of_glob(pattern).is_none_or(|pattern| fits(&pattern, text) != SelectorMatch::No)
+}
+
+fn describe_window(window: &Value) -> String {
+    let text = |name: &str| window.get(name).and_then(Value::as_str).unwrap_or_default();
+    let effect = if text("kind") == "allow" { "allowed" } else { "denied" };
+    let zone = if text("timeZone").is_empty() { "UTC" } else { text("timeZone") };
+    format!("{effect} for `{}` from `{}` ({zone})", text("duration"), text("schedule"))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::live::Reading;
+    use crate::model::object::Object;
+    use crate::preview::controller::controller;
+    use crate::preview::fixtures::{application, applied, cluster, live, options, root};
+    use crate::preview::{ApplyMethod, preview};
+
+    /// Returns the ID and message of each finding, given the project's `spec`. `None` leaves the project unread.
+    fn findings_for_project(spec: Option<Value>) -> Vec<(&'static str, String)> {
+        let before = cluster(3, &json!({}));
+        let after = cluster(4, &json!({}));
+        let owner = application(&[]);
+        let mut live = live(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
+        if let Some(spec) = spec {
+            let project = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject",
+                "metadata": {"name": "default", "namespace": "argocd"}, "spec": spec});
+            live.objects.insert(Object::new(project.clone()).id, Reading::Found(project));
+        }
+        let root_change = root(&[&before], &[&after]);
+        let controller = controller(&[owner], &live, &root_change, None);
+        let findings = preview(&root_change, &controller, &live, &options()).findings;
+        let is_relevant = |finding: &&Finding| finding.id != "ignored-not-read";
+        findings.iter().filter(is_relevant).map(|finding| (finding.id, finding.fact.clone())).collect()
+    }
+
+    #[test]
+    fn lists_only_windows_that_select_the_application() {
+        let window = |kind: &str, lists: Value| {
+            let mut window = json!({"kind": kind, "schedule": "0 22 * * *", "duration": "1h"});
+            window.as_object_mut().unwrap().extend(lists.as_object().unwrap().clone());
+            window
+        };
+        let descriptions = findings_for_project(Some(json!({"syncWindows": [
+            window("deny", json!({"applications": ["p?c"], "timeZone": "Europe/Berlin"})),
+            window("allow", json!({"namespaces": ["p*"]})),
+            window("deny", json!({"applications": ["other"]})),
+            window("deny", json!({"applications": ["*"], "namespaces": ["other"], "andOperator": true})),
+        ]})));
+        let message = "sync windows of `AppProject argocd/default` apply to `Application argocd/pxc`: denied for `1h` from `0 22 * * *` (Europe/Berlin), allowed for `1h` from `0 22 * * *` (UTC); merging changes nothing while they block its sync";
+        assert_eq!(descriptions, [("sync-windows", message.to_owned())]);
+        assert_eq!(findings_for_project(Some(json!({}))), []);
+    }
+
+    #[test]
+    fn warns_about_required_signatures() {
+        let policy = |mode: &str| json!({"sourceIntegrity": {"git": {"policies": [{"gpg": {"mode": mode}}]}}});
+        let keys = json!({"signatureKeys": [{"keyID": "4AEE18F83AFDEB23"}]});
+        for (spec, count) in [(policy("head"), 1), (policy("none"), 0), (keys, 1)] {
+            let ids: Vec<&str> = findings_for_project(Some(spec)).into_iter().map(|(id, _)| id).collect();
+            assert_eq!(ids, vec!["signature-required"; count]);
+        }
+    }
+
+    #[test]
+    fn reports_an_unread_project() {
+        let message = "whether a sync window blocks the sync is not known: `AppProject argocd/default` was not read (not requested)";
+        assert_eq!(findings_for_project(None), [("windows-not-read", message.to_owned())]);
+    }
+}

@@ -1,0 +1,238 @@
+//! Reads the settings that affect a sync from an Argo CD `Application` and from `argocd-cm`.
+//!
+//! Settings that can change objects but that leeward does not evaluate are listed in `not_modelled`.
+
+use serde_json::Value;
+
+use super::tracking::Tracking;
+use crate::discovery::argo::{sources, staging};
+use crate::model::object::ObjectId;
+use crate::model::path::RepoPath;
+use crate::preview::controller::git_source::{FollowedSource, Revision};
+use crate::preview::controller::ignore_rules::{IgnoreRule, ignored_everywhere, ignored_here};
+use crate::preview::controller::selector::TargetSelector;
+use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, strings};
+use crate::preview::diff::field_path::is_empty;
+use crate::preview::diff::normalize::annotation;
+
+/// The API group of Argo CD.
+pub(crate) const ARGO_GROUP: &str = "argoproj.io";
+/// The annotation that sets sync options for one object.
+pub(crate) const SYNC_OPTIONS: &str = "argocd.argoproj.io/sync-options";
+/// Fields of `source.kustomize` that affect how the build runs, but not its output.
+const BUILD_ONLY_FIELDS: [&str; 5] =
+    ["version", "kubeVersion", "apiVersions", "ignoreMissingComponents", "commonAnnotationsEnvsubst"];
+
+/// The branches of a source hydrator that does not push directly to the synced branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct HydratorBranches {
+    /// Receives the rendered manifests, and has to be merged into `synced`.
+    pub(crate) staging: String,
+    pub(crate) synced: String,
+}
+
+/// The settings of an `Application`.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct ArgoSettings {
+    pub(crate) identity: Option<OwnerName>,
+    /// Whether automated sync is on, if known.
+    pub(crate) automated: Option<bool>,
+    /// Whether automated pruning is on, if known.
+    pub(crate) prune: Option<bool>,
+    /// Whether automated sync refuses to prune all objects, because `allowEmpty` is off.
+    pub(crate) forbids_empty: bool,
+    /// Whether automated sync reverts changes and deletions in the cluster.
+    pub(crate) self_heal: bool,
+    /// Why the Application does not sync automatically, for display.
+    pub(crate) pause_reason: Option<String>,
+    /// The folder and Git source of each entry in `spec.source` or `spec.sources`.
+    pub(crate) sources: Vec<(String, FollowedSource)>,
+    pub(crate) staging: Option<HydratorBranches>,
+    /// `spec.project`.
+    pub(crate) project: String,
+    /// `spec.destination.name` and `spec.destination.server`.
+    pub(crate) clusters: Vec<String>,
+    /// The name of the `ApplicationSet` that generates the Application.
+    pub(crate) application_set: Option<String>,
+    /// `spec.destination.namespace`.
+    pub(crate) namespace: Option<String>,
+    /// `spec.syncPolicy.syncOptions`.
+    pub(crate) options: Vec<String>,
+    /// The rules of `argocd-cm`, followed by `spec.ignoreDifferences`.
+    pub(crate) ignored: Vec<IgnoreRule>,
+    pub(crate) tracking: Tracking,
+    pub(crate) not_modelled: Vec<UnmodelledSetting>,
+}
+
+impl ArgoSettings {
+    /// Reads an `Application`, and `argocd-cm` if it is available.
+    // RENAME: from_application
+    pub(crate) fn of(owner: &Value, config_map: Option<&Value>) -> Self {
+        let text = |pointer: &str| owner.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
+        let spec = owner.get("spec").unwrap_or(&Value::Null);
+        let automated = spec.pointer("/syncPolicy/automated").filter(|automated| !automated.is_null());
+        let is_automated = automated.is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
+        let namespace = text("/metadata/namespace").unwrap_or("argocd").to_owned();
+        let global_rules = ignored_everywhere(config_map);
+        let application_rules = ignored_here(spec);
+        let options = strings(spec.pointer("/syncPolicy/syncOptions"));
+        let is_respected = options.iter().any(|option| option == "RespectIgnoreDifferences=true");
+        let ignored = [global_rules, application_rules].concat();
+        let unmodelled_rules: Vec<UnmodelledSetting> =
+            ignored.iter().filter(|_| is_respected).filter_map(IgnoreRule::not_modelled).collect();
+        Self {
+            identity: text("/metadata/name").map(|name| OwnerName { name: name.to_owned(), namespace }),
+            automated: Some(is_automated),
+            prune: Some(is_automated && automated.and_then(|policy| policy.get("prune")) == Some(&Value::Bool(true))),
+            forbids_empty: is_automated
+                && automated.and_then(|policy| policy.get("allowEmpty")) != Some(&Value::Bool(true)),
+            self_heal: is_automated && automated.and_then(|policy| policy.get("selfHeal")) == Some(&Value::Bool(true)),
+            pause_reason: pause_reason(owner, is_automated),
+            sources: sources(spec).into_iter().filter_map(|(_, source)| parse_source(source)).collect(),
+            staging: staging(spec)
+                .map(|(from, to)| HydratorBranches { staging: from.to_owned(), synced: to.to_owned() }),
+            project: text("/spec/project").unwrap_or("default").to_owned(),
+            clusters: ["name", "server"]
+                .iter()
+                .filter_map(|field| text(&format!("/spec/destination/{field}")).map(str::to_owned))
+                .collect(),
+            application_set: application_set_name(owner),
+            namespace: text("/spec/destination/namespace").map(str::to_owned),
+            options,
+            ignored,
+            tracking: Tracking::of(config_map),
+            not_modelled: unmodelled_settings(spec).into_iter().chain(unmodelled_rules).collect(),
+        }
+    }
+
+    /// Returns the name of the Application, if known.
+    pub(crate) fn name(&self) -> Option<&str> {
+        self.identity.as_ref().map(|application| application.name.as_str())
+    }
+
+    /// Returns the source whose folder is `root`, or else the only source.
+    pub(crate) fn origin(&self, root: &RepoPath) -> Option<FollowedSource> {
+        let by_folder = self.sources.iter().find(|(path, _)| path == root.as_str());
+        let only = || self.sources.first().filter(|_| self.sources.len() == 1);
+        by_folder.or_else(only).map(|(_, origin)| origin.clone())
+    }
+
+    /// Returns the project of the Application.
+    pub(crate) fn project_id(&self) -> ObjectId {
+        let namespace = self.identity.as_ref().map_or("argocd", |application| application.namespace.as_str());
+        ObjectId::within((ARGO_GROUP, "v1alpha1", "AppProject"), (namespace, &self.project))
+    }
+
+    /// Returns whether the sync leaves ignored differences alone.
+    pub(crate) fn respects_ignored(&self) -> bool {
+        self.has_option("RespectIgnoreDifferences=true")
+    }
+
+    /// Returns whether the Application sets a sync option, such as `Replace=true`.
+    pub(crate) fn has_option(&self, option: &str) -> bool {
+        self.has_option_for(&Value::Null, option)
+    }
+
+    /// Returns whether a sync option is in effect for `object`, whose annotation overrides the Application.
+    pub(crate) fn has_option_for(&self, object: &Value, option: &str) -> bool {
+        let key = option.split('=').next();
+        let object_options = annotation(object, SYNC_OPTIONS).unwrap_or_default().split(',');
+        let mut options = object_options.chain(self.options.iter().map(String::as_str)).map(str::trim);
+
+        options.find(|candidate| candidate.split('=').next() == key) == Some(option)
+    }
+}
+
+fn pause_reason(owner: &Value, is_automated: bool) -> Option<String> {
+    let skip = "argocd.argoproj.io/skip-reconcile";
+    if annotation(owner, skip) == Some("true") {
+        return Some(format!("`metadata.annotations[{skip}]` is `true`"));
+    }
+    (!is_automated).then(|| "`spec.syncPolicy.automated` is off".to_owned())
+}
+
+fn application_set_name(owner: &Value) -> Option<String> {
+    let references = owner.pointer("/metadata/ownerReferences").and_then(Value::as_array)?;
+    let set =
+        references.iter().find(|reference| reference.get("kind").and_then(Value::as_str) == Some("ApplicationSet"));
+    set?.get("name").and_then(Value::as_str).map(str::to_owned)
+}
+
+/// Returns the folder and Git source of a source entry, or `None` if it has no valid `path`.
+fn parse_source(source: &Value) -> Option<(String, FollowedSource)> {
+    let text = |name: &str| source.get(name).and_then(Value::as_str);
+    let path = RepoPath::parse(text("path")?.trim_start_matches('/')).ok()?;
+    let address = text("repoURL").map(str::to_owned);
+    Some((
+        path.as_str().to_owned(),
+        FollowedSource { address, revision: Revision::from_argo_target(text("targetRevision")) },
+    ))
+}
+
+fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
+    let mut settings = Vec::new();
+    if spec.pointer("/syncPolicy/managedNamespaceMetadata").is_some_and(|metadata| !metadata.is_null()) {
+        let field = "spec.syncPolicy.managedNamespaceMetadata".to_owned();
+        let target = TargetSelector::of_ignored(&serde_json::json!({"group": "", "kind": "Namespace"}));
+        settings.push(UnmodelledSetting::new(field, target));
+    }
+    for (field, source) in sources(spec) {
+        for (name, value) in source.get("kustomize").and_then(Value::as_object).into_iter().flatten() {
+            settings.extend(unmodelled_kustomize_settings(&format!("{field}.kustomize"), name, value));
+        }
+        for name in ["plugin", "helm"] {
+            if source.get(name).is_some() {
+                settings.push(UnmodelledSetting::new(format!("{field}.{name}"), TargetSelector::Unsure));
+            }
+        }
+    }
+    settings
+}
+
+/// Returns the unmodelled settings in the field `name` of `source.kustomize`.
+fn unmodelled_kustomize_settings(prefix: &str, name: &str, value: &Value) -> Vec<UnmodelledSetting> {
+    match (name, value.as_array()) {
+        _ if is_empty(value) || BUILD_ONLY_FIELDS.contains(&name) || name.starts_with("force") => Vec::new(),
+        ("patches", Some(entries)) => {
+            let patch_setting = |(index, entry)| {
+                let field = format!("{prefix}.patches[{index}]");
+                UnmodelledSetting::new(field, TargetSelector::of_patch(entry))
+            };
+            entries.iter().enumerate().map(patch_setting).collect()
+        }
+        _ => vec![UnmodelledSetting::kustomize_option(prefix, name)],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn an_option_of_the_object_wins_over_the_applications() {
+        let settings = ArgoSettings::of(
+            &json!({"metadata": {"name": "pxc"}, "spec": {"syncPolicy": {"syncOptions": ["ServerSideApply=true"]}}}),
+            None,
+        );
+        let object = json!({"metadata": {"annotations": {SYNC_OPTIONS: "Prune=false, ServerSideApply=false"}}});
+        assert!(settings.has_option_for(&json!({}), "ServerSideApply=true"));
+        assert!(
+            !settings.has_option_for(&object, "ServerSideApply=true")
+                && settings.has_option_for(&object, "Prune=false")
+        );
+        assert_eq!((settings.automated, settings.prune), (Some(false), Some(false)));
+    }
+
+    #[test]
+    fn reads_the_application_set_and_managed_namespace_metadata() {
+        let owner = json!({
+            "metadata": {"name": "pxc", "ownerReferences": [{"kind": "ApplicationSet", "name": "fleet"}]},
+            "spec": {"syncPolicy": {"managedNamespaceMetadata": {"labels": {"a": "b"}}}},
+        });
+        let settings = ArgoSettings::of(&owner, None);
+        let fields: Vec<&str> = settings.not_modelled.iter().map(|setting| setting.field.as_str()).collect();
+        assert_eq!(fields, ["spec.syncPolicy.managedNamespaceMetadata"]);
+        assert_eq!((settings.application_set.as_deref(), settings.project.as_str()), (Some("fleet"), "default"));
+    }
+}

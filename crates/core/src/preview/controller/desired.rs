@@ -1,0 +1,139 @@
+//! Turns a built manifest into the object that the controller sends to the API server.
+//!
+//! Both controllers add tracking metadata. Flux also substitutes variables and adds `spec.commonMetadata`.
+
+use serde_json::Value;
+
+use super::RootController;
+use crate::model::object::ObjectId;
+use crate::preview::api_server::builtin;
+use crate::preview::argocd::tracking::{INSTALLATION_ID, TRACKING_ID, is_of};
+use crate::preview::diff::field_path::FieldPath;
+use crate::preview::diff::normalize::{annotation, fold_string_data, label};
+use crate::preview::flux::settings::FLUX_GROUP;
+use crate::preview::{ApplyMethod, Unsure};
+
+/// An object as the controller sends it.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct DesiredObject {
+    pub(crate) value: Value,
+    /// Fields whose value is unknown because a variable could not be substituted.
+    pub(crate) unsure: Vec<Unsure>,
+}
+
+/// Returns the object that the controller sends. Metadata that the settings do not determine is copied from `live`.
+// RENAME: desired_object
+pub(crate) fn sent(value: &Value, id: &ObjectId, controller: &RootController, live: Option<&Value>) -> DesiredObject {
+    let mut value = value.clone();
+    if let Some(fields) = value.as_object_mut().filter(|_| id.kind != "CustomResourceDefinition") {
+        fields.remove("status");
+    }
+    if let Some(metadata) = value.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.remove("creationTimestamp");
+    }
+    let unsure = match controller.method {
+        ApplyMethod::Flux => prepare_for_flux(&mut value, id, controller, live),
+        ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
+            prepare_for_argo(&mut value, id, controller, live);
+            Vec::new()
+        }
+    };
+    DesiredObject { value, unsure }
+}
+
+/// Edits `value` as Flux does, and returns the fields with unresolved variables.
+fn prepare_for_flux(
+    value: &mut Value,
+    id: &ObjectId,
+    controller: &RootController,
+    live: Option<&Value>,
+) -> Vec<Unsure> {
+    let settings = &controller.flux;
+    let unfilled = settings.substitution.as_ref().map(|substitution| substitution.fill(value)).unwrap_or_default();
+    let unsure = unfilled.into_iter().map(|field| {
+        let path = FieldPath::parse(&field.pointer).dotted();
+        Unsure { pointer: field.pointer, path, why: field.why }
+    });
+    let unsure = unsure.collect();
+    fold_string_data(value);
+    builtin::written(id, value);
+    if builtin::template(id).is_some() || (id.group.is_empty() && id.kind == "Service") {
+        default_port_protocols(value);
+    }
+    for (key, text) in &settings.labels {
+        set_metadata(value, "labels", key, text);
+    }
+    for (key, text) in &settings.annotations {
+        set_metadata(value, "annotations", key, text);
+    }
+    for key in &settings.build_metadata {
+        if let Some(text) = live.and_then(|live| annotation(live, key)) {
+            set_metadata(value, "annotations", key, text);
+        }
+    }
+    let name = format!("{FLUX_GROUP}/name");
+    let namespace = format!("{FLUX_GROUP}/namespace");
+    if let Some(owner) = &settings.identity {
+        set_metadata(value, "labels", &name, &owner.name);
+        set_metadata(value, "labels", &namespace, &owner.namespace);
+    } else if let Some(live) = live {
+        for key in [name, namespace] {
+            if let Some(text) = label(live, &key) {
+                set_metadata(value, "labels", &key, text);
+            }
+        }
+    }
+    unsure
+}
+
+/// Fills in the protocol of ports, as Flux does before it sends.
+fn default_port_protocols(value: &mut Value) {
+    match value {
+        Value::Object(fields) => {
+            for port in fields.get_mut("ports").and_then(Value::as_array_mut).into_iter().flatten() {
+                let is_port = port.get("containerPort").or(port.get("port")).is_some();
+                if is_port && port.get("protocol").is_none() {
+                    port["protocol"] = "TCP".into();
+                }
+            }
+            fields.values_mut().for_each(default_port_protocols);
+        }
+        Value::Array(items) => items.iter_mut().for_each(default_port_protocols),
+        _ => {}
+    }
+}
+
+/// Adds Argo CD's tracking metadata, which CRDs do not get.
+fn prepare_for_argo(value: &mut Value, id: &ObjectId, controller: &RootController, live: Option<&Value>) {
+    if id.kind == "CustomResourceDefinition" {
+        return;
+    }
+    // The installation ID distinguishes several Argo CD instances on one cluster.
+    if let Some(text) = live.and_then(|live| annotation(live, INSTALLATION_ID)) {
+        set_metadata(value, "annotations", INSTALLATION_ID, text);
+    }
+    let tracking = &controller.argo.tracking;
+    let Some(name) = controller.argo.name() else {
+        if let Some(text) = live.and_then(|live| annotation(live, TRACKING_ID)) {
+            set_metadata(value, "annotations", TRACKING_ID, text);
+        }
+        return;
+    };
+    if tracking.by_annotation {
+        let namespace = id.namespace.as_deref().or(controller.argo.namespace.as_deref()).unwrap_or_default();
+        let text = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
+        // If the live object already has a tracking ID of this Application, Argo CD wrote it, so keep it.
+        let live_id = live.and_then(|live| annotation(live, TRACKING_ID)).filter(|live_id| is_of(live_id, name));
+        set_metadata(value, "annotations", TRACKING_ID, live_id.unwrap_or(&text));
+    }
+    if let Some(key) = &tracking.by_label {
+        set_metadata(value, "labels", key, name);
+    }
+}
+
+/// Sets a key in `section`, which is `labels` or `annotations`.
+fn set_metadata(value: &mut Value, section: &str, key: &str, text: &str) {
+    if value["metadata"][section].is_object() || value["metadata"][section].is_null() {
+        value["metadata"][section][key] = text.into();
+    }
+}

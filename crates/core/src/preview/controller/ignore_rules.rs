@@ -1,0 +1,193 @@
+//! Rules that tell a controller to ignore fields: `spec.ignore` in Flux, and `ignoreDifferences` in an Argo CD
+//! Application or in `argocd-cm`. leeward does not evaluate jq expressions, and warns about rules that use them.
+
+use serde_json::Value;
+
+use super::selector::{SelectorMatch, TargetSelector};
+use super::settings::{UnmodelledSetting, entries, strings};
+use crate::model::finding::Finding;
+use crate::model::object::ObjectId;
+use crate::model::yaml::documents;
+use crate::preview::api_server::managed_fields::managers;
+use crate::preview::diff::field_path::FieldPath;
+use crate::preview::object::prediction::ApplyInput;
+
+/// One rule: the objects that it selects, and the fields to ignore in them.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct IgnoreRule {
+    /// The location of the rule, such as `spec.ignoreDifferences[0]`.
+    pub(crate) field: String,
+    target: TargetSelector,
+    pub(crate) paths: Vec<FieldPath>,
+    /// Field managers whose fields are all ignored.
+    pub(crate) managers: Vec<String>,
+    /// Whether the rule has `jqPathExpressions`.
+    pub(crate) has_expressions: bool,
+    /// Whether the rule could not be parsed.
+    is_malformed: bool,
+}
+
+impl IgnoreRule {
+    /// Parses a rule. Flux and Argo CD list the JSON pointers under different keys, hence `paths_key`.
+    fn parse(field: String, target: TargetSelector, entry: &Value, paths_key: &str) -> Self {
+        Self {
+            field,
+            target,
+            paths: strings(entry.get(paths_key)).iter().map(|pointer| FieldPath::parse(pointer)).collect(),
+            managers: strings(entry.get("managedFieldsManagers")),
+            has_expressions: !strings(entry.get("jqPathExpressions")).is_empty(),
+            is_malformed: entry.is_null(),
+        }
+    }
+
+    pub(crate) fn may_apply_to(&self, id: &ObjectId) -> bool {
+        self.target.matches(id) != SelectorMatch::No
+    }
+
+    /// Returns the rule as an unmodelled setting if leeward cannot fully evaluate it.
+    pub(crate) fn not_modelled(&self) -> Option<UnmodelledSetting> {
+        let expressions = if self.has_expressions { ".jqPathExpressions" } else { "" };
+        let is_modelled = !self.has_expressions && !self.is_malformed && self.target != TargetSelector::Unsure;
+        if is_modelled {
+            return None;
+        }
+        Some(UnmodelledSetting::new(format!("{}{expressions}", self.field), self.target.clone()))
+    }
+}
+
+/// Returns the entries of `spec.ignore` of Flux.
+// RENAME: flux_ignore_rules
+pub(crate) fn ignored_by_flux(spec: &Value) -> Vec<IgnoreRule> {
+    let parse_rule = |(index, entry): (usize, &Value)| {
+        IgnoreRule::parse(format!("spec.ignore[{index}]"), TargetSelector::of(entry.get("target")), entry, "paths")
+    };
+    entries(spec, "ignore").map(parse_rule).collect()
+}
+
+/// Returns the entries of `spec.ignoreDifferences` of Argo CD.
+// RENAME: application_ignore_rules
+pub(crate) fn ignored_here(spec: &Value) -> Vec<IgnoreRule> {
+    let parse_rule = |(index, entry): (usize, &Value)| {
+        IgnoreRule::parse(
+            format!("spec.ignoreDifferences[{index}]"),
+            TargetSelector::of_ignored(entry),
+            entry,
+            "jsonPointers",
+        )
+    };
+    entries(spec, "ignoreDifferences").map(parse_rule).collect()
+}
+
+/// Returns the rules in `argocd-cm`. Each key ends in `all` or in `<group>_<kind>`.
+// RENAME: global_ignore_rules
+pub(crate) fn ignored_everywhere(config_map: Option<&Value>) -> Vec<IgnoreRule> {
+    let data =
+        config_map.and_then(|config_map| config_map.get("data")).and_then(Value::as_object).into_iter().flatten();
+    let parse_rule = |(key, text): (&String, &Value)| {
+        let kind = key.strip_prefix("resource.customizations.ignoreDifferences.")?;
+        let (group, name) = kind.rsplit_once('_').unwrap_or(("", kind));
+        let target = match kind {
+            "all" => TargetSelector::All,
+            _ => TargetSelector::of_ignored(&serde_json::json!({"group": group, "kind": name})),
+        };
+        let entry = documents(text.as_str()?).ok().and_then(|mut all| all.pop()).unwrap_or(Value::Null);
+        Some(IgnoreRule::parse(format!("argocd-cm: {key}"), target, &entry, "jsonPointers"))
+    };
+    data.filter_map(parse_rule).collect()
+}
+
+/// A manifest after the ignore rules were applied.
+pub(crate) struct FilteredManifest {
+    pub(crate) sent: Value,
+    /// Names the last ignored field and its rule.
+    pub(crate) skip_reason: Option<String>,
+    /// Warnings about rules that could not be evaluated.
+    pub(crate) findings: Vec<Finding>,
+}
+
+/// Replaces the ignored fields of the manifest with their live values, so that the apply does not change them.
+// RENAME: apply_ignore_rules
+pub(crate) fn without_ignored(input: &ApplyInput<'_>) -> FilteredManifest {
+    let mut sent = input.sent.clone();
+    let mut skip_reason = None;
+    let mut findings = Vec::new();
+    let is_flux = input.controller.method.is_flux();
+    let argo = &input.controller.argo;
+    let live_managers = managers(input.live).unwrap_or_default();
+    let ignored = if is_flux { &input.controller.flux.ignored } else { &argo.ignored };
+    for rule in ignored.iter().filter(|rule| rule.may_apply_to(input.id)) {
+        if rule.has_expressions {
+            let message = format!("leeward does not evaluate `{}.jqPathExpressions`", rule.field);
+            findings.push(Finding::warn("not-modelled", message));
+        }
+        if !is_flux && !argo.respects_ignored() {
+            continue;
+        }
+        let ignored_fields = live_managers
+            .iter()
+            .filter(|manager| rule.managers.contains(&manager.name))
+            .flat_map(|manager| manager.fields.leaves(&FieldPath::default()));
+        for path in rule.paths.iter().cloned().chain(ignored_fields) {
+            match path.get(input.live) {
+                Some(value) => path.set(&mut sent, value.clone()),
+                None => path.remove(&mut sent),
+            }
+            skip_reason = Some(format!("`{}` leaves `{}` alone", rule.field, path.dotted()));
+        }
+        if is_flux && rule.target.matches(input.id) == SelectorMatch::Unsure {
+            let message =
+                format!("whether `{}` applies to this object is not known: assuming that it does", rule.field);
+            findings.push(Finding::warn("not-modelled", message));
+        }
+    }
+    FilteredManifest { sent, skip_reason, findings }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::preview::argocd::settings::ArgoSettings;
+
+    #[test]
+    fn expressions_are_not_modelled_where_a_sync_respects_them() {
+        let unmodelled_fields = |options: &[&str]| {
+            let ignored = json!([{"group": "*", "kind": "*", "jqPathExpressions": [".spec.size"]}, {"kind": "Secret"}]);
+            let spec = json!({"ignoreDifferences": ignored, "syncPolicy": {"syncOptions": options}});
+            let settings = ArgoSettings::of(&json!({"metadata": {"name": "pxc"}, "spec": spec}), None);
+            settings.not_modelled.into_iter().map(|rule| rule.field).collect::<Vec<_>>()
+        };
+        assert_eq!(unmodelled_fields(&[]), Vec::<String>::new());
+        assert_eq!(
+            unmodelled_fields(&["RespectIgnoreDifferences=true"]),
+            ["spec.ignoreDifferences[0].jqPathExpressions"]
+        );
+    }
+
+    #[test]
+    fn reads_global_rules_from_the_config_map() {
+        let key = |kind: &str| format!("resource.customizations.ignoreDifferences.{kind}");
+        let map = json!({"data": {
+            key("all"): "managedFieldsManagers:\n- scaler\n",
+            key("pxc.percona.com_PerconaXtraDBCluster"): "jsonPointers:\n- /spec/pxc/size\n",
+            key("apps_Deployment"): "jqPathExpressions: ['.spec']\n",
+            "resource.exclusions": "- kinds: [a]",
+        }});
+        let spec = json!({"syncPolicy": {"syncOptions": ["RespectIgnoreDifferences=true"]}});
+        let settings = ArgoSettings::of(&json!({"metadata": {"name": "pxc"}, "spec": spec}), Some(&map));
+        let id = |version: &str, kind: &str| {
+            crate::model::object::Object::new(json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x"}}))
+                .id
+        };
+        let matching_rules = |id: &ObjectId| {
+            let matching_rules = settings.ignored.iter().filter(|rule| rule.may_apply_to(id));
+            matching_rules.map(|rule| (rule.paths.len(), rule.managers.len(), rule.has_expressions)).collect::<Vec<_>>()
+        };
+        assert_eq!(matching_rules(&id("pxc.percona.com/v1", "PerconaXtraDBCluster")), [(0, 1, false), (1, 0, false)]);
+        assert_eq!(matching_rules(&id("apps/v1", "Deployment")), [(0, 1, false), (0, 0, true)]);
+        assert_eq!(matching_rules(&id("v1", "Secret")), [(0, 1, false)]);
+        let fields: Vec<&str> = settings.not_modelled.iter().map(|rule| rule.field.as_str()).collect();
+        assert_eq!(fields, [format!("argocd-cm: {}.jqPathExpressions", key("apps_Deployment"))]);
+    }
+}

@@ -1,0 +1,258 @@
+//! Finds the GitOps controller that applies a root, and its settings. This is the first step of a preview.
+//!
+//! The *owner* of a root is the Flux `Kustomization` or Argo CD `Application` that deploys it. Settings come from the
+//! live owner if possible. If they come from Git instead, a finding says so.
+
+pub(super) mod apply_order;
+pub(super) mod desired;
+pub(super) mod git_source;
+pub(super) mod ignore_rules;
+pub(super) mod namespaces;
+pub(super) mod owner;
+pub(super) mod prune;
+pub(super) mod related;
+pub(super) mod selector;
+pub(super) mod settings;
+pub(super) mod source_check;
+pub(super) mod target;
+pub(super) mod unmodelled;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use self::owner::{ResolvedOwner, read, same_object};
+use self::target::DeployTarget;
+use crate::model::finding::Finding;
+use crate::model::live::{Live, Reading, Trouble, Within};
+use crate::model::object::{Object, ObjectId};
+use crate::preview::api_server::managed_fields::managers;
+use crate::preview::argocd::global_config::{config_map, without_map};
+use crate::preview::argocd::settings::{ARGO_GROUP, ArgoSettings};
+use crate::preview::argocd::tracking::TRACKING_ID;
+use crate::preview::diff::field_path::FieldPath;
+use crate::preview::diff::normalize::{annotation, label};
+use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
+use crate::preview::{ApplyMethod, Deployed};
+
+/// The controller of one root, with its settings.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct RootController {
+    pub method: ApplyMethod,
+    /// How the controller was identified, for display.
+    pub why: String,
+    /// The owner for display, such as `Kustomization flux-system/pxc`.
+    pub owner: Option<String>,
+    pub findings: Vec<Finding>,
+    /// Why the live owner was not read. The settings are then those in Git, or unknown.
+    pub trouble: Option<Trouble>,
+    /// Empty unless the owner is a Kustomization.
+    pub(crate) flux: FluxSettings,
+    /// Empty unless the owner is an Application.
+    pub(crate) argo: ArgoSettings,
+    pub(crate) target: DeployTarget,
+}
+
+impl RootController {
+    /// Records the paths that the owner's manifest points to at the base and head commits.
+    #[must_use]
+    // RENAME: with_git_owners
+    pub fn in_git(mut self, before: Option<&Value>, after: Option<&Value>) -> Self {
+        self.target.in_git(before, after);
+        self
+    }
+
+    /// Returns the JSON pointers of the labels and annotations with which the controller tracks its objects.
+    pub(crate) fn tracking_pointers(&self) -> Vec<String> {
+        let pointer =
+            |section: &str, key: &str| FieldPath::default().child("metadata").child(section).child(key).pointer();
+        match self.method {
+            ApplyMethod::Flux => {
+                ["name", "namespace"].map(|name| pointer("labels", &format!("{FLUX_GROUP}/{name}"))).to_vec()
+            }
+            ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
+                let key = self.argo.tracking.by_label.as_deref().map(|key| pointer("labels", key));
+                [pointer("annotations", TRACKING_ID)].into_iter().chain(key).collect()
+            }
+        }
+    }
+}
+
+/// An owner that the tracking labels or annotations of live objects refer to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct TrackedOwner {
+    id: ObjectId,
+    /// The labels or annotation that refer to it, for display.
+    evidence: String,
+}
+
+/// Returns the objects that hold the controller's settings: the owner, its source or project, and `argocd-cm`.
+// RENAME: controller_objects_to_read
+pub fn controllers_wanted(root_change: &Deployed, git_owner: Option<&Value>, live: &Live) -> Vec<ObjectId> {
+    let owner = git_owner.map(|owner| Object::new(owner.clone()));
+    let tracked = find_tracked_owner(root_change, owner.as_ref(), live);
+
+    let mut owner_ids = Vec::new();
+    owner_ids.extend(owner.as_ref().map(|owner| owner.id.clone()));
+    owner_ids.extend(tracked.map(|tracked| tracked.id));
+
+    let mut wanted = owner_ids.clone();
+    for application in owner_ids.iter().filter(|id| id.group == ARGO_GROUP) {
+        wanted.push(config_map(application.namespace.as_deref()));
+    }
+    if let Some(owner) = owner {
+        wanted.extend(FluxSettings::of(&owner.value).git_source().cloned());
+        if owner.id.group == ARGO_GROUP {
+            wanted.push(ArgoSettings::of(&owner.value, None).project_id());
+        }
+    }
+    wanted.dedup();
+    wanted
+}
+
+/// Identifies the controller of a root. `forced` is the method that the user chose with `--controller`.
+// RENAME: find_controller
+pub fn controller(
+    git_owners: &[Value],
+    live: &Live,
+    root_change: &Deployed,
+    forced: Option<ApplyMethod>,
+) -> RootController {
+    let owner =
+        git_owners.iter().map(|owner| Object::new(owner.clone())).find(|owner| is_candidate_owner(&owner.id, forced));
+    let tracked = find_tracked_owner(root_change, owner.as_ref(), live);
+    let tracked_id = tracked.as_ref().map(|tracked| tracked.id.clone()).filter(|id| is_candidate_owner(id, forced));
+
+    // Prefer the owner in Git, unless the live objects show that the other kind of controller applied them.
+    let id = match (&owner, tracked_id) {
+        (Some(owner), Some(tracked)) if owner.id.group != tracked.group => Some(tracked),
+        (Some(owner), _) => Some(owner.id.clone()),
+        (None, tracked) => tracked,
+    };
+    let Some(id) = id else { return controller_without_owner(root_change, live, forced) };
+    let in_git = owner.filter(|owner| same_object(&owner.id, &id));
+    let owner_object = ResolvedOwner::of(live, &id, in_git.as_ref().map(|owner| &owner.value));
+    let evidence = match (&in_git, &tracked) {
+        (_, Some(tracked)) if same_object(&tracked.id, &id) => format!("{} of the live objects", tracked.evidence),
+        (Some(_), _) => "its path in Git".to_owned(),
+        _ => "the live objects".to_owned(),
+    };
+    let mut controller = controller_from_owner(owner_object, &id, root_change, live);
+    controller.why = format!("`{id}`, found by {evidence}; settings {}", controller.why);
+    if let Some(method) = forced.filter(|method| *method != controller.method) {
+        controller.method = method;
+        controller.why = format!("asked for; {}", controller.why);
+    }
+    controller
+}
+
+/// Returns whether the object belongs to Flux or Argo CD, and agrees with the `forced` method.
+fn is_candidate_owner(id: &ObjectId, forced: Option<ApplyMethod>) -> bool {
+    match id.group.as_str() {
+        FLUX_GROUP => forced.is_none_or(ApplyMethod::is_flux),
+        ARGO_GROUP => forced.is_none_or(|method| !method.is_flux()),
+        _ => false,
+    }
+}
+
+fn controller_from_owner(
+    owner_object: ResolvedOwner,
+    id: &ObjectId,
+    root_change: &Deployed,
+    live: &Live,
+) -> RootController {
+    let is_known = owner_object.manifest.get("spec").is_some();
+    let mut flux = FluxSettings::default();
+    let mut argo = ArgoSettings::default();
+    let mut findings: Vec<Finding> = owner_object.finding.into_iter().collect();
+    // If the live owner could not be read, whether it prunes stays unknown.
+    let is_prune_known = owner_object.trouble.is_none() && is_known;
+    let method = if id.group == FLUX_GROUP {
+        flux = FluxSettings::of(&owner_object.manifest);
+        if !is_prune_known {
+            flux.prune = None;
+        }
+        ApplyMethod::Flux
+    } else {
+        let global_config = read(live, &config_map(id.namespace.as_deref()));
+        argo = ArgoSettings::of(&owner_object.manifest, global_config.as_ref().ok().copied().flatten());
+        if !is_prune_known {
+            argo.prune = None;
+        }
+        if !is_known {
+            argo.automated = None;
+            argo.pause_reason = None;
+        }
+        if let Some(set) = &argo.application_set {
+            let message = format!("`{id}` comes from `ApplicationSet {set}`: assuming the settings of its template");
+            findings.push(Finding::note("owner-generated", message));
+        }
+        if let Err(error) = global_config {
+            findings.extend(without_map(&mut argo, &error, live_objects(git_objects(root_change), live)));
+        }
+        let is_server_side = argo.has_option("ServerSideApply=true");
+        if is_server_side { ApplyMethod::ArgoCdSsa } else { ApplyMethod::ArgoCd }
+    };
+    let why = owner_object.source.to_owned();
+    let owner = Some(id.to_string());
+    let target = DeployTarget::of(&owner_object.manifest);
+    RootController { method, why, owner, findings, trouble: owner_object.trouble, flux, argo, target }
+}
+
+/// Guesses the controller from the field managers of the live objects.
+fn controller_without_owner(root_change: &Deployed, live: &Live, forced: Option<ApplyMethod>) -> RootController {
+    let detected = live_objects(git_objects(root_change), live).find_map(method_from_managers);
+    let (method, why) = match (forced, detected) {
+        (Some(method), _) => (method, "asked for".to_owned()),
+        (None, Some(method)) => (method, format!("`{}` is in `metadata.managedFields`", method.field_manager())),
+        (None, None) => (ApplyMethod::default(), "not known: assuming a client-side apply".to_owned()),
+    };
+    let mut findings = Vec::new();
+    if forced.is_none() && detected.is_none() {
+        let message = "no Flux or Argo CD object is known that applies this root: choose flux, argocd or argocd-ssa";
+        findings.push(Finding::warn("controller-unknown", message).hint("--controller CONTROLLER"));
+    }
+    RootController { method, why, findings, ..RootController::default() }
+}
+
+fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
+    let managers = managers(value)?;
+    let candidates = [(ApplyMethod::Flux, true), (ApplyMethod::ArgoCdSsa, true), (ApplyMethod::ArgoCd, false)];
+    let has_manager = |(method, is_apply): &(ApplyMethod, bool)| {
+        managers.iter().any(|manager| manager.name == method.field_manager() && manager.is_apply == *is_apply)
+    };
+    candidates.into_iter().find(has_manager).map(|(method, _)| method)
+}
+
+fn git_objects(root_change: &Deployed) -> impl Iterator<Item = &Object> {
+    root_change.before.iter().chain(&root_change.after)
+}
+
+/// Returns the live counterparts of `manifests`, ordered by ID.
+fn live_objects<'a>(manifests: impl Iterator<Item = &'a Object>, live: &'a Live) -> impl Iterator<Item = &'a Value> {
+    let ids: BTreeSet<&ObjectId> = manifests.map(|object| &object.id).collect();
+    let within = |id: &ObjectId| if id.namespace.is_some() { Within::Its } else { Within::Any };
+    let readings: BTreeMap<&ObjectId, &Reading> =
+        ids.into_iter().flat_map(|id| live.any_version(id, within(id))).collect();
+    readings.into_values().filter_map(Reading::found)
+}
+
+/// Returns the owner that tracks the live objects of the base commit.
+/// If Git has no owner, the objects that the root is about to adopt count as well.
+fn find_tracked_owner(root_change: &Deployed, in_git: Option<&Object>, live: &Live) -> Option<TrackedOwner> {
+    let adopted = root_change.after.iter().filter(|_| in_git.is_none());
+    live_objects(root_change.before.iter().chain(adopted), live).find_map(|value| {
+        let name_label = format!("{FLUX_GROUP}/name");
+        let namespace_label = format!("{FLUX_GROUP}/namespace");
+        if let (Some(name), Some(namespace)) = (label(value, &name_label), label(value, &namespace_label)) {
+            return Some(TrackedOwner {
+                id: ObjectId::within((FLUX_GROUP, "v1", "Kustomization"), (namespace, name)),
+                evidence: format!("the labels `{name_label}` and `namespace`"),
+            });
+        }
+        let app = annotation(value, TRACKING_ID)?.split(':').next()?;
+        let (namespace, name) = app.split_once('_').unwrap_or(("argocd", app));
+        let id = ObjectId::within((ARGO_GROUP, "v1alpha1", "Application"), (namespace, name));
+        Some(TrackedOwner { id, evidence: format!("the annotation `{TRACKING_ID}`") })
+    })
+}

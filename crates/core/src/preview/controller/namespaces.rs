@@ -1,0 +1,86 @@
+//! Resolves the namespace and name that each object gets in the cluster, so that the right live object is read.
+//!
+//! Flux's `spec.targetNamespace` overrides every namespace, and its variables can be part of names.
+//! Argo CD's `spec.destination.namespace` only fills in missing namespaces.
+
+use serde_json::Value;
+
+use crate::model::live::Scope;
+use crate::model::object::{Object, ObjectId};
+use crate::model::substitution::Substitution;
+
+/// Applies the namespace settings and variables of `owner`, a Kustomization or Application, to `objects`.
+/// An object whose kind has an unknown `scope` keeps the namespace that it has in Git, if any.
+// RENAME: resolve_namespaces
+pub fn placed(objects: Vec<Object>, owner: Option<&Value>, scope: &dyn Fn(&ObjectId) -> Option<Scope>) -> Vec<Object> {
+    let text = |pointer: &str| owner?.pointer(pointer)?.as_str().filter(|text| !text.is_empty());
+    let substitution = owner.and_then(|owner| Substitution::of(owner.pointer("/spec/postBuild")?));
+    let forced_namespace = text("/spec/targetNamespace");
+    let default_namespace = text("/spec/destination/namespace");
+    let resolve_namespace = |object: Object| match scope(&object.id) {
+        Some(Scope::Cluster) => with_namespace(object, None),
+        Some(Scope::Namespaced) => {
+            let namespace =
+                forced_namespace.or(object.id.namespace.as_deref()).or(default_namespace).map(str::to_owned);
+            with_namespace(object, namespace)
+        }
+        None => object,
+    };
+    let substitute_name = |mut object: Object| {
+        if let Some(substitution) = &substitution {
+            object.id.name = substitution.text(&object.id.name);
+            object.id.namespace = object.id.namespace.map(|namespace| substitution.text(&namespace));
+        }
+        object
+    };
+    objects.into_iter().map(substitute_name).map(resolve_namespace).collect()
+}
+
+fn with_namespace(mut object: Object, namespace: Option<String>) -> Object {
+    if object.id.namespace == namespace {
+        return object;
+    }
+    if let Some(metadata) = object.value.get_mut("metadata").and_then(Value::as_object_mut) {
+        match &namespace {
+            Some(namespace) => drop(metadata.insert("namespace".to_owned(), namespace.as_str().into())),
+            None => drop(metadata.remove("namespace")),
+        }
+    }
+    object.id.namespace = namespace;
+    object
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    /// Resolves three objects: one with a namespace, one without, and a cluster-scoped one.
+    fn namespaces(owner: &Value) -> Vec<Option<String>> {
+        let object = |kind: &str, namespace: Value| {
+            Object::new(json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "x", "namespace": namespace}}))
+        };
+        let objects = vec![object("A", json!("own")), object("A", Value::Null), object("B", json!("odd"))];
+        let scope = |id: &ObjectId| Some(if id.kind == "A" { Scope::Namespaced } else { Scope::Cluster });
+        placed(objects, Some(owner), &scope).into_iter().map(|object| object.id.namespace).collect()
+    }
+
+    #[test]
+    fn flux_overrides_namespaces_and_argo_cd_fills_them_in() {
+        let original = Some("own".to_owned());
+        let target = Some("target".to_owned());
+        let flux = json!({"spec": {"targetNamespace": "target"}});
+        assert_eq!(namespaces(&flux), [target.clone(), target.clone(), None]);
+        let argo = json!({"spec": {"destination": {"namespace": "target"}}});
+        assert_eq!(namespaces(&argo), [original.clone(), target, None]);
+        assert_eq!(namespaces(&json!({})), [original, None, None]);
+    }
+
+    #[test]
+    fn flux_fills_in_names() {
+        let object = json!({"kind": "A", "metadata": {"name": "${APP}-db", "namespace": "${NS}"}});
+        let owner = json!({"spec": {"postBuild": {"substitute": {"APP": "wiki"}}}});
+        let placed = placed(vec![Object::new(object)], Some(&owner), &|_| Some(Scope::Namespaced));
+        assert_eq!(placed[0].id.to_string(), "A ${NS}/wiki-db");
+    }
+}

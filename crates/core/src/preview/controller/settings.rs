@@ -1,0 +1,56 @@
+//! Types and parsing helpers that the Flux and Argo CD settings share.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::selector::TargetSelector;
+
+/// The name and namespace of a Kustomization or Application.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct OwnerName {
+    pub(crate) name: String,
+    pub(crate) namespace: String,
+}
+
+/// A controller setting that changes objects after the build, and that leeward does not evaluate.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct UnmodelledSetting {
+    /// The location of the setting, such as `spec.patches[0]`.
+    pub(crate) field: String,
+    /// The objects that it may change.
+    pub(crate) target: TargetSelector,
+    /// Whether it changes nothing but container images.
+    pub(crate) only_images: bool,
+}
+
+impl UnmodelledSetting {
+    pub(crate) fn new(field: String, target: TargetSelector) -> Self {
+        Self { field, target, only_images: false }
+    }
+
+    /// Describes a Kustomize option without a target, such as `images` or `namePrefix`, in the field `parent`.
+    pub(crate) fn kustomize_option(parent: &str, option: &str) -> Self {
+        Self { field: format!("{parent}.{option}"), target: TargetSelector::Unsure, only_images: option == "images" }
+    }
+}
+
+/// Returns the strings in a JSON array.
+// RENAME: string_list
+pub(crate) fn strings(value: Option<&Value>) -> Vec<String> {
+    let items = value.and_then(Value::as_array).into_iter().flatten();
+    items.filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
+/// Returns the entries of a JSON object that have string values.
+// RENAME: string_map
+pub(crate) fn texts(value: Option<&Value>) -> BTreeMap<String, String> {
+    let fields = value.and_then(Value::as_object).into_iter().flatten();
+    fields.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
+}
+
+/// Enumerates the items of the array `parent[name]`.
+// RENAME: enumerate_list
+pub(crate) fn entries<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = (usize, &'a Value)> {
+    parent.get(name).and_then(Value::as_array).into_iter().flatten().enumerate()
+}

@@ -1,0 +1,142 @@
+//! Checks that the controller follows the branch that the change is merged into.
+//!
+//! If it follows another branch, a tag, a commit or another repository, the merge has no effect on the cluster.
+
+use serde_json::Value;
+
+use super::RootController;
+use super::git_source::{FollowedSource, Revision};
+use super::owner::remark;
+use crate::model::finding::Finding;
+use crate::model::git_address::GitAddress;
+use crate::model::live::{Absence, Live, Reading, Reason, Trouble};
+use crate::model::object::ObjectId;
+use crate::model::path::RepoPath;
+use crate::model::shell::operand;
+use crate::model::url::without_user;
+use crate::preview::argocd::settings::HydratorBranches;
+use crate::preview::phrases::{MERGING_INTO, SUSPENDED, UNTIL_FOLLOWED};
+use crate::preview::{Action, ApplyMethod, Basis, Merged, ObjectPreview};
+
+/// How the controller's Git source relates to the target of the merge.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) enum SourceCheck {
+    /// They match, as far as is known. The finding reports an obstacle, such as a suspended or unread source.
+    Matches(Option<Finding>),
+    OtherRevision(Finding),
+    /// The source URL matches no remote. It could still be a mirror of this repository.
+    OtherRepository(Finding),
+}
+
+/// Compares the controller's Git source with the target of the merge.
+// RENAME: check_source
+pub(crate) fn following(controller: &RootController, root: &RepoPath, live: &Live, merged: &Merged) -> SourceCheck {
+    let (origin, obstacle) = match controller.method {
+        ApplyMethod::Flux => match controller.flux.source.as_ref().map(|source| read_flux_source(source, live)) {
+            Some(Ok((origin, obstacle))) => (Some(origin), obstacle),
+            Some(Err(finding)) => return SourceCheck::Matches(Some(finding)),
+            None => (None, None),
+        },
+        ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
+            (controller.argo.origin(root), controller.argo.staging.as_ref().map(staging_finding))
+        }
+    };
+    let Some(origin) = origin else { return SourceCheck::Matches(None) };
+    let owner = controller.owner.as_deref().unwrap_or("the controller's object");
+    if let Some(address) = origin.address.as_ref().filter(|address| is_other_repository(address, &merged.addresses)) {
+        let message = format!(
+            "`{owner}` applies `{}`, which is not a remote of this repository: unless both are the same, merging changes nothing there",
+            without_user(address)
+        );
+        let hint = operand(&without_user(address)).map(|address| format!("git remote add deployed {address}"));
+        let finding = Finding::warn("owner-of-other-repository", message);
+        return SourceCheck::OtherRepository(hint.into_iter().fold(finding, Finding::hint));
+    }
+    if !origin.revision.differs_from(merged.branch.as_deref(), merged.is_default) {
+        return SourceCheck::Matches(obstacle);
+    }
+    let revision = origin.revision.words();
+    let branch = merged.branch.as_ref().map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
+    let message = format!("`{owner}` follows {revision}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
+    SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
+}
+
+/// Warns that the output of Argo CD's source hydrator needs a second merge.
+fn staging_finding(branches: &HydratorBranches) -> Finding {
+    let HydratorBranches { staging: from, synced: to } = branches;
+    let message = format!(
+        "Argo CD writes the manifests to the branch `{from}`: merging changes nothing until somebody merges that into `{to}`"
+    );
+    Finding::warn("not-automated", message)
+}
+
+fn suspended_finding(source: &ObjectId) -> Finding {
+    let names = operand(&source.name).zip(source.namespace.as_deref().and_then(operand));
+    let hint = names.map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
+    hint.into_iter().fold(Finding::warn("suspended", format!("`{source}`{SUSPENDED}")), Finding::hint)
+}
+
+/// Returns the URL and revision of a Flux source, with a warning if it is suspended.
+/// The error is a finding that explains why they are unknown.
+fn read_flux_source(source: &ObjectId, live: &Live) -> Result<(FollowedSource, Option<Finding>), Finding> {
+    if source.kind != "GitRepository" {
+        let message = format!("it is built from `{source}`: a merge takes effect only once that is updated from Git");
+        return Err(Finding::note("source-not-git", message));
+    }
+    let unread = |why: &str| format!("the revision that it follows is not known: `{source}` was not read ({why})");
+    match live.objects.get(source) {
+        Some(Reading::Found(found)) => {
+            let origin = FollowedSource {
+                address: found.pointer("/spec/url").and_then(Value::as_str).map(str::to_owned),
+                revision: Revision::from_flux_ref(found.pointer("/spec/ref").unwrap_or(&Value::Null)),
+            };
+            let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
+            Ok((origin, is_suspended.then(|| suspended_finding(source))))
+        }
+        Some(Reading::Absent(Absence::Kind)) => {
+            Err(Finding::note("source-not-read", unread("the API server does not know this kind")))
+        }
+        Some(Reading::Absent(_)) => {
+            let message = format!("`{source}` is not in the cluster: nothing is applied without it");
+            Err(Finding::warn("source-absent", message))
+        }
+        Some(Reading::Unread(error)) => Err(remark("source-not-read", unread(&error.fact), error)),
+        None => Err(Finding::note("source-not-read", unread("not requested"))),
+    }
+}
+
+/// Returns whether `address` differs from all `known` remotes, judging by the repository paths.
+fn is_other_repository(address: &str, known: &[String]) -> bool {
+    let known: Vec<GitAddress> = known.iter().filter_map(|address| GitAddress::parse(address)).collect();
+    let address = GitAddress::parse(address).filter(|_| !known.is_empty());
+    address.is_some_and(|address| !known.iter().any(|other| other.may_be_same_repository(&address)))
+}
+
+/// Discards the predicted effects if the merge does not, or may not, reach the controller.
+// RENAME: discard_unreached_effects
+pub(crate) fn settle(source: &SourceCheck, objects: &mut [ObjectPreview]) {
+    let may_be_mirror = match source {
+        SourceCheck::Matches(_) => return,
+        SourceCheck::OtherRevision(_) => false,
+        SourceCheck::OtherRepository(_) => true,
+    };
+    for object in objects {
+        let has_failed = object.trouble.as_ref().is_some_and(|error| error.reason.is_failure());
+        object.action = if may_be_mirror || has_failed { Action::CannotTell } else { Action::Unchanged };
+        object.basis = Basis::Nothing;
+        object.effective.clear();
+        object.findings.clear();
+        if !may_be_mirror {
+            // The cluster runs another revision, so differences from the base commit are not manual changes.
+            object.drift.clear();
+            object.unsure.clear();
+        }
+        if !has_failed {
+            let why = "whether it applies this repository is not known";
+            object.trouble = may_be_mirror.then(|| Trouble::new(Reason::Undecided, why));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,136 @@
+//! Reports controller settings that leeward does not evaluate, such as patches in a Flux Kustomization.
+//!
+//! The outcome is unknown for every object that such a setting may change. In doubt, an object counts as affected.
+
+use serde_json::Value;
+
+use super::RootController;
+use super::selector::SelectorMatch;
+use super::settings::UnmodelledSetting;
+use crate::model::finding::Finding;
+use crate::model::object::ObjectId;
+use crate::preview::identity::is_built_in;
+use crate::preview::phrases::CHANGES_AFTER_BUILD;
+use crate::preview::schema::Node;
+
+fn settings(controller: &RootController) -> &[UnmodelledSetting] {
+    if controller.method.is_flux() { &controller.flux.not_modelled } else { &controller.argo.not_modelled }
+}
+
+/// Lists the settings that may change an object, for display.
+// RENAME: settings_affecting
+pub(crate) fn touching(id: &ObjectId, value: &Value, controller: &RootController) -> Option<String> {
+    let touches = |setting: &&UnmodelledSetting| {
+        setting.target.matches(id) != SelectorMatch::No && (!setting.only_images || has_containers(value))
+    };
+    let mut fields: Vec<String> =
+        settings(controller).iter().filter(touches).map(|setting| format!("`{}`", setting.field)).collect();
+    if controller.method.is_flux()
+        && controller.flux.decryption.is_some()
+        && value.get("sops").is_some_and(Value::is_object)
+    {
+        fields.push("`spec.decryption`".to_owned());
+    }
+    (!fields.is_empty()).then(|| fields.join(", "))
+}
+
+/// Explains why `RespectIgnoreDifferences=true` may make the sync of this object fail.
+///
+/// Argo CD patches custom resources using their schema, and fails on a map of objects (observed on 3.2.0).
+// RENAME: possible_sync_failure
+pub(crate) fn failing(id: &ObjectId, value: &Value, controller: &RootController, node: &Node) -> Option<String> {
+    let is_respected = !controller.method.is_flux() && controller.argo.respects_ignored();
+    let is_affected = is_respected && !is_built_in(id) && holds_map_of_objects(value, node);
+    let why = "`RespectIgnoreDifferences=true` and a custom resource with a map of objects: Argo CD may fail the whole sync \
+               (`expected kind, but got map`)";
+    is_affected.then(|| why.to_owned())
+}
+
+/// Returns whether `value` contains a map from arbitrary keys to objects, such as `spec.backup.storages`.
+fn holds_map_of_objects(value: &Value, node: &Node) -> bool {
+    let Value::Object(fields) = value else { return false };
+    let has_arbitrary_keys = node.values().is_some();
+    fields.iter().any(|(key, child)| {
+        (has_arbitrary_keys && !node.names(key) && child.is_object()) || holds_map_of_objects(child, node.field(key))
+    })
+}
+
+/// Returns whether an object has containers, whose images a build can change.
+fn has_containers(value: &Value) -> bool {
+    match value {
+        Value::Object(fields) => fields.iter().any(|(key, value)| {
+            (matches!(key.as_str(), "containers" | "initContainers") && value.is_array()) || has_containers(value)
+        }),
+        Value::Array(items) => items.iter().any(has_containers),
+        _ => false,
+    }
+}
+
+/// Returns a warning for each unmodelled setting.
+pub(crate) fn findings(controller: &RootController) -> Vec<Finding> {
+    let finding = |setting: &UnmodelledSetting| {
+        let message = format!("`{}`{CHANGES_AFTER_BUILD}", setting.field);
+        Finding::warn("not-modelled", message)
+    };
+    settings(controller).iter().map(finding).collect()
+}
+
+/// Returns whether a setting may change the names of objects.
+// RENAME: may_rename_objects
+pub(crate) fn renames(controller: &RootController) -> bool {
+    settings(controller).iter().any(|setting| !setting.only_images)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::model::live::Reason;
+    use crate::model::object::Object;
+    use crate::preview::fixtures::{applied, kustomization, live, options, previewed, root};
+    use crate::preview::schema::Schema;
+    use crate::preview::{Action, ApplyMethod};
+
+    #[test]
+    fn outcome_is_unknown_for_objects_that_flux_decrypts() {
+        let thing = |size: u8, is_encrypted: bool| {
+            let mut thing = json!({"apiVersion": "example.org/v1", "kind": "Thing",
+                "metadata": {"name": "x", "namespace": "pxc"}, "spec": {"size": size}});
+            if is_encrypted {
+                thing["sops"] = json!({"mac": "ENC[a]"});
+            }
+            thing
+        };
+        for (decrypts, is_encrypted) in [(true, true), (true, false), (false, true)] {
+            let mut owner = kustomization();
+            if decrypts {
+                owner["spec"]["decryption"] = json!({"provider": "sops"});
+            }
+            let before = thing(1, is_encrypted);
+            let after = thing(2, is_encrypted);
+            let live = live(&[applied(&before, ApplyMethod::Flux)], owner);
+            let preview = previewed(&root(&[&before], &[&after]), &live, ApplyMethod::Flux, &options());
+            let object = &preview.objects[0];
+            let expected = if decrypts && is_encrypted {
+                (Action::CannotTell, Some(Reason::NotModelled))
+            } else {
+                (Action::Change, None)
+            };
+            assert_eq!((object.action, object.trouble.as_ref().map(|error| error.reason)), expected);
+        }
+    }
+
+    #[test]
+    fn a_cluster_with_storages_holds_a_map_of_objects_and_one_without_does_not() {
+        let cluster = |backup: Value| {
+            json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
+                "metadata": {"name": "db", "labels": {"a": "b"}}, "spec": {"backup": backup, "pxc": {"size": 3}}})
+        };
+        let id = Object::new(cluster(json!({}))).id;
+        let schema = Schema::embedded(&id, Some("1.20.0")).unwrap();
+        let holds = |backup: Value| holds_map_of_objects(&cluster(backup), &schema.root);
+        assert!(holds(json!({"storages": {"a": {"type": "s3"}}})));
+        assert!(!holds(json!({"storages": {}, "image": "x"})));
+    }
+}

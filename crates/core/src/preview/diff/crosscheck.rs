@@ -1,0 +1,173 @@
+//! Compares the intended changes of an object (in Git) with the effective ones (in the cluster).
+//!
+//! Warns about every intended change that has no effect, and every effect that was not intended.
+
+use serde_json::Value;
+
+use super::field_path::{FieldPath, related, within};
+use super::normalize::comparable;
+use crate::model::finding::Finding;
+use crate::preview::api_server::builtin;
+use crate::preview::api_server::managed_fields::item_step;
+use crate::preview::object::prediction::ApplyInput;
+use crate::preview::phrases::{CHANGES_MORE, LACKS_TRACKING, OWNED_BY_ANOTHER, REVERTS, WILL_NOT_CHANGE};
+use crate::preview::redaction::PreviewRedactor;
+use crate::preview::schema::{ListMerge, Node};
+use crate::preview::{Change, ObjectPreview};
+
+/// Longer values are truncated in findings.
+const MAX_VALUE_CHARS: usize = 60;
+
+/// The inputs of the comparison.
+pub(crate) struct Crosscheck<'a> {
+    pub(crate) input: &'a ApplyInput<'a>,
+    /// Holds the intended changes, the drift and the effective changes.
+    pub(crate) preview: &'a ObjectPreview,
+    /// The object after the apply.
+    pub(crate) predicted: Value,
+    /// Why the controller skips the object or some of its fields.
+    pub(crate) skip_reason: Option<&'a str>,
+    pub(crate) redactor: &'a PreviewRedactor,
+    /// JSON pointers of the controller's tracking labels and annotations.
+    pub(crate) tracking_pointers: Vec<String>,
+}
+
+impl Crosscheck<'_> {
+    pub(crate) fn findings(&self) -> Vec<Finding> {
+        let ineffective = self.preview.intended.iter().filter(|change| !self.takes_effect(change));
+        let why = self.skip_reason.unwrap_or(OWNED_BY_ANOTHER);
+        let finding =
+            |change: &Change| Finding::warn("intended-vanishes", format!("`{}`{WILL_NOT_CHANGE}{why}", change.path));
+        ineffective.map(finding).chain(self.unintended_changes()).chain(self.missing_tracking_finding()).collect()
+    }
+
+    /// Returns whether the predicted object reflects an intended change.
+    fn takes_effect(&self, change: &Change) -> bool {
+        let path = FieldPath::parse(&change.pointer);
+        let found = path.get(&self.predicted).filter(|value| !value.is_null());
+        let mut sent = comparable(self.input.sent);
+        builtin::defaulted(self.input.id, self.input.schema, &mut sent);
+        let wanted = path.get(&sent).filter(|value| !value.is_null());
+        match (wanted, found) {
+            (None, None) => true,
+            (Some(wanted), Some(found)) => {
+                let node = self.input.schema.root.at(path.steps());
+                let dropped =
+                    change.before.as_ref().map(|before| removed_items(before, wanted, node)).unwrap_or_default();
+                holds(wanted, found, node) && !dropped.iter().any(|item| contains_item(found, item, node))
+            }
+            (Some(_), None) => false,
+            (None, Some(found)) => !change.before.as_ref().is_some_and(|before| any_part_remains(before, found)),
+        }
+    }
+
+    /// Returns whether a manual change is still there after the apply.
+    fn survives(&self, drift: &Change) -> bool {
+        let path = FieldPath::parse(&drift.pointer);
+        match (&drift.after, path.get(&self.predicted)) {
+            (Some(edited), Some(found)) => holds(edited, found, self.input.schema.root.at(path.steps())),
+            (edited, found) => edited.is_none() && found.is_none(),
+        }
+    }
+
+    /// Warns about effective changes that revert drift or have no counterpart in Git.
+    fn unintended_changes(&self) -> Vec<Finding> {
+        let ObjectPreview { intended, drift, effective, .. } = self.preview;
+        let reverted: Vec<&Change> = drift.iter().filter(|drift| !self.survives(drift)).collect();
+        let mut findings = Vec::new();
+        for change in effective.iter().filter(|change| !is_tracking_only(change, &self.tracking_pointers)) {
+            let drifted = reverted.iter().find(|drift| related(&drift.pointer, &change.pointer));
+            let is_intended = intended.iter().any(|intended| related(&intended.pointer, &change.pointer));
+            let mut masked = change.clone();
+            self.redactor.change(self.input.id, &mut masked);
+            let description =
+                format!("{} {} → {}", change.path, shown(masked.before.as_ref()), shown(masked.after.as_ref()));
+            let message = match drifted {
+                Some(Change { by: Some(by), .. }) => format!("{REVERTS}{description} ({by})"),
+                Some(_) => format!("{REVERTS}{description}"),
+                None if is_intended => continue,
+                None => format!("{CHANGES_MORE}{description}"),
+            };
+            findings.push(Finding::warn("effective-beyond-intended", message));
+        }
+        findings
+    }
+
+    /// Notes the tracking labels and annotations that the apply has to add.
+    fn missing_tracking_finding(&self) -> Option<Finding> {
+        let is_missing =
+            |change: &&Change| is_tracking_only(change, &self.tracking_pointers) && change.before.is_none();
+        let missing = self.preview.effective.iter().filter(is_missing).map(|change| format!("`{}`", change.path));
+        let missing: Vec<String> = missing.collect();
+        (!missing.is_empty()).then(|| Finding::note("marks-missing", format!("{LACKS_TRACKING}{}", missing.join(", "))))
+    }
+}
+
+/// Returns whether part of a removed value is still in `found`. Additional map keys belong to other managers.
+fn any_part_remains(before: &Value, found: &Value) -> bool {
+    match (before, found) {
+        (Value::Object(before), Value::Object(found)) => {
+            before.iter().any(|(key, value)| found.get(key).is_some_and(|found| any_part_remains(value, found)))
+        }
+        _ => true,
+    }
+}
+
+/// Returns whether `found` contains all of `wanted`. Maps and non-atomic lists may have additional entries.
+// RENAME: is_subset
+pub(crate) fn holds(wanted: &Value, found: &Value, node: &Node) -> bool {
+    match (wanted, found) {
+        (Value::Object(wanted), Value::Object(fields)) => wanted.iter().all(|(key, value)| {
+            value.is_null() || fields.get(key).is_some_and(|found| holds(value, found, node.field(key)))
+        }),
+        (Value::Array(wanted), Value::Array(_)) if node.list != ListMerge::Atomic => wanted
+            .iter()
+            .all(|item| find_item(found, item, node).is_some_and(|found| holds(item, found, node.element()))),
+        _ => node.same(wanted, found),
+    }
+}
+
+/// Returns the items of a non-atomic list that are in `before` but not in `wanted`.
+fn removed_items(before: &Value, wanted: &Value, node: &Node) -> Vec<Value> {
+    let items = before.as_array().filter(|_| node.list != ListMerge::Atomic).into_iter().flatten();
+    items.filter(|item| !contains_item(wanted, item, node)).cloned().collect()
+}
+
+fn contains_item(list: &Value, item: &Value, node: &Node) -> bool {
+    find_item(list, item, node).is_some()
+}
+
+/// Finds the item of a non-atomic list that has the same merge key as `item`.
+fn find_item<'a>(list: &'a Value, item: &Value, node: &Node) -> Option<&'a Value> {
+    let step = item_step(item, &node.list)?;
+    list.as_array()?.iter().find(|other| item_step(other, &node.list).as_ref() == Some(&step))
+}
+
+/// Returns whether a change affects only tracking labels or annotations.
+fn is_tracking_only(change: &Change, tracking_pointers: &[String]) -> bool {
+    let is_tracking = |pointer: &str| tracking_pointers.iter().any(|mark| within(pointer, mark));
+    let path = FieldPath::parse(&change.pointer);
+    let has_only_tracking = |value: &Option<Value>| match value {
+        Some(Value::Object(fields)) => fields.keys().all(|key| is_tracking(&path.child(key).pointer())),
+        Some(_) => false,
+        None => true,
+    };
+    is_tracking(&change.pointer) || (has_only_tracking(&change.before) && has_only_tracking(&change.after))
+}
+
+/// Formats a value for a finding, truncating it if necessary.
+// RENAME: format_value
+pub(crate) fn shown(value: Option<&Value>) -> String {
+    let text = match value {
+        None => return "none".to_owned(),
+        Some(Value::String(text)) => text.clone(),
+        Some(value) => value.to_string(),
+    };
+    if text.chars().count() <= MAX_VALUE_CHARS {
+        return text;
+    }
+    format!("{}…", text.chars().take(MAX_VALUE_CHARS).collect::<String>())
+}
+
+#[cfg(test)]
+mod properties;

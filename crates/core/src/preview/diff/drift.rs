@@ -1,0 +1,222 @@
+//! Detects drift: differences between the base commit and the live object, typically manual edits.
+//!
+//! Defaults are not drift. Neither are fields added by the GitOps controller, an operator or Kubernetes itself.
+
+use serde_json::Value;
+
+use super::crosscheck::holds;
+use super::field_path::FieldPath;
+use super::normalize::{comparable, last_applied};
+use super::{change, differences};
+use crate::model::object::ObjectId;
+use crate::preview::api_server::builtin;
+use crate::preview::api_server::builtin::TABLES;
+use crate::preview::api_server::managed_fields::{FieldManager, managers};
+use crate::preview::schema::{Schema, SchemaSource};
+use crate::preview::{ApplyMethod, Change, Unsure};
+
+/// The field that scaling an object writes.
+const REPLICAS: &str = "/spec/replicas";
+
+/// The drift of one object.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Drift {
+    pub(crate) changes: Vec<Change>,
+    /// Fields that could be either a default or a manual change.
+    pub(crate) unsure: Vec<Unsure>,
+}
+
+/// Attributes the fields of a live object to their managers.
+#[derive(Clone, Copy)]
+struct Attribution<'a> {
+    managers: &'a [FieldManager],
+    /// The field manager name of the GitOps controller.
+    controller_name: &'a str,
+}
+
+/// Returns the drift of one object. `before` is the manifest that the controller sent for the base commit.
+// RENAME: detect_drift
+pub(crate) fn drift(id: &ObjectId, before: &Value, live: &Value, schema: &Schema, method: ApplyMethod) -> Drift {
+    let mut expected = before.clone();
+    builtin::defaulted(id, schema, &mut expected);
+    let found = differences(&comparable(&expected), &comparable(live), &schema.root);
+    let managers = managers(live);
+    let controller_name = method.field_manager();
+    let mut drift = Drift::default();
+    for difference in found {
+        let path = FieldPath::parse(&difference.pointer);
+        match (&managers, &difference.before) {
+            (Some(managers), None) => {
+                let attribution = Attribution { managers, controller_name };
+                let value = difference.after.unwrap_or(Value::Null);
+                attribution.collect_additions(&path, &value, &mut drift.changes);
+            }
+            (None, None) => classify_without_managers(difference, live, schema, &mut drift),
+            // Additional fields in list items are defaults, unless the list was edited manually.
+            (Some(managers), Some(before)) if before.is_array() && is_live_superset(before, &difference, schema) => {
+                let attribution = Attribution { managers, controller_name };
+                if attribution.has_manual_edit(&path) {
+                    drift.changes.push(Change { by: attribution.last_writer(&path), ..difference });
+                }
+            }
+            (managers, Some(_)) => {
+                let managers = managers.as_deref().unwrap_or_default();
+                let by = Attribution { managers, controller_name }.last_writer(&path);
+                drift.changes.push(Change { by, ..difference });
+            }
+        }
+    }
+    drift
+}
+
+/// Returns whether the live value contains everything that Git specifies.
+fn is_live_superset(before: &Value, difference: &Change, schema: &Schema) -> bool {
+    let path = FieldPath::parse(&difference.pointer);
+    let node = schema.root.at(path.steps());
+    difference.after.as_ref().is_some_and(|after| holds(before, after, node))
+}
+
+impl Attribution<'_> {
+    fn has_manual_edit(self, path: &FieldPath) -> bool {
+        self.managers.iter().any(|manager| self.is_manual_editor(manager, path) && manager.fields.touches(path.steps()))
+    }
+
+    /// Returns whether a manager is neither the GitOps controller, a Kubernetes component nor other automation.
+    ///
+    /// A manager that writes `status` counts as an operator. One that writes `scale` counts as an autoscaler, for
+    /// `spec.replicas` only. kubectl always counts as manual.
+    fn is_manual_editor(self, manager: &FieldManager, path: &FieldPath) -> bool {
+        let shows_automation = |other: &FieldManager| {
+            let is_automated = match other.subresource.as_str() {
+                "status" => true,
+                "scale" => path.pointer() == REPLICAS,
+                _ => false,
+            };
+            is_automated && other.name == manager.name
+        };
+        let is_automated = !manager.name.starts_with("kubectl") && self.managers.iter().any(shows_automation);
+        manager.name != self.controller_name && !is_automated && !TABLES.components.contains(&manager.name)
+    }
+
+    /// Describes the last write to a field that was not the controller's, such as `kubectl-edit, 2026-11-20`.
+    fn last_writer(self, path: &FieldPath) -> Option<String> {
+        let wrote =
+            |manager: &&FieldManager| manager.name != self.controller_name && manager.fields.touches(path.steps());
+        let last = self
+            .managers
+            .iter()
+            .filter(wrote)
+            .max_by_key(|manager| (&manager.time, manager.name.starts_with("kubectl")))?;
+        let day = last.time.as_deref().and_then(|time| time.get(..10));
+        Some(day.map_or_else(|| last.name.clone(), |day| format!("{}, {day}", last.name)))
+    }
+
+    /// Collects manual additions at a `path` that Git lacks. A subtree with only manual edits is one change.
+    fn collect_additions(self, path: &FieldPath, value: &Value, changes: &mut Vec<Change>) {
+        let is_person = |manager: &&FieldManager| self.is_manual_editor(manager, path);
+        let touches = |manager: &&FieldManager| manager.fields.touches(path.steps());
+        let mut editors = self.managers.iter().filter(is_person).filter(touches).peekable();
+        if editors.peek().is_none() {
+            return;
+        }
+        let is_shared = self.managers.iter().any(|manager| !is_person(&manager) && touches(&manager));
+        let is_whole = editors.any(|manager| manager.fields.contains(path.steps()));
+        match value {
+            Value::Object(fields) if is_shared && !(is_whole && fields.is_empty()) => {
+                for (key, child) in fields {
+                    self.collect_additions(&path.child(key), child, changes);
+                }
+            }
+            _ => changes.push(Change { by: self.last_writer(path), ..change(path, None, Some(value.clone())) }),
+        }
+    }
+}
+
+/// Classifies a field that only the live object has, when `managedFields` is not available.
+fn classify_without_managers(difference: Change, live: &Value, schema: &Schema, drift: &mut Drift) {
+    let last = last_applied(live);
+    let path = FieldPath::parse(&difference.pointer);
+    let is_sent = last.as_ref().is_some_and(|last| path.get(last).is_some());
+    // The last-applied annotation lists the controller's fields, and the schema the defaults. The rest is drift.
+    match last {
+        Some(_) if is_sent => {}
+        Some(_) if schema.source != SchemaSource::Unknown => drift.changes.push(difference),
+        _ => drift.unsure.push(Unsure {
+            pointer: difference.pointer,
+            path: difference.path,
+            why: "only the cluster has it: a default or a manual change (`metadata.managedFields` would show which)"
+                .to_owned(),
+        }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::object::Object;
+    use serde_json::json;
+
+    fn id() -> ObjectId {
+        Object::new(json!({"apiVersion": "example.test/v1", "kind": "Thing", "metadata": {"name": "x"}})).id
+    }
+
+    #[test]
+    fn manual_additions_are_drift_but_operator_and_unowned_fields_are_not() {
+        let before = json!({"spec": {"size": 3, "storages": {"a": {"x": 1}}}});
+        let live = json!({"spec": {"size": 5, "storages": {"a": {"x": 1}, "b": {"y": 1}}, "port": 1, "made": 2},
+        "metadata": {"managedFields": [
+            {"manager": "kubectl-edit", "operation": "Update", "time": "2026-11-20T08:00:00Z",
+                "fieldsV1": {"f:spec": {"f:size": {}, "f:storages": {"f:b": {".": {}, "f:y": {}}}}}},
+            {"manager": "manager", "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
+            {"manager": "manager", "operation": "Update", "subresource": "status", "fieldsV1": {"f:status": {}}},
+        ]}});
+        let found = drift(&id(), &before, &live, &Schema::unknown(), ApplyMethod::Flux);
+        let summary: Vec<(&str, Option<&str>)> =
+            found.changes.iter().map(|difference| (difference.path.as_str(), difference.by.as_deref())).collect();
+        let by = Some("kubectl-edit, 2026-11-20");
+        assert_eq!(summary, [("spec.size", by), ("spec.storages.b", by)]);
+        assert_eq!(found.unsure, []);
+    }
+
+    #[test]
+    fn status_writer_counts_as_an_operator_unless_it_is_kubectl() {
+        let drift_with = |name: &str, subresource: &str| {
+            let live = json!({"spec": {"made": 2}, "metadata": {"managedFields": [
+                {"manager": name, "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
+                {"manager": name, "operation": "Update", "subresource": subresource, "fieldsV1": {}},
+            ]}});
+            drift(&id(), &json!({"spec": {}}), &live, &Schema::unknown(), ApplyMethod::Flux).changes.len()
+        };
+        let counts = |name| [drift_with(name, "status"), drift_with(name, "scale"), drift_with(name, "")];
+        assert_eq!(counts("some-operator"), [0, 1, 1]);
+        assert_eq!(counts("controller"), [0, 1, 1]);
+        assert_eq!(counts("kubectl-edit"), [1, 1, 1]);
+        assert_eq!(counts("kube-controller-manager"), [0, 0, 0]);
+    }
+
+    #[test]
+    fn scale_writer_counts_as_automation_only_for_replicas() {
+        let drift_with = |subresource: &str| {
+            let live = json!({"spec": {"replicas": 5, "paused": true}, "metadata": {"managedFields": [
+                {"manager": "k9s", "operation": "Update", "subresource": subresource,
+                    "fieldsV1": {"f:spec": {"f:replicas": {}}}},
+                {"manager": "k9s", "operation": "Update", "fieldsV1": {"f:spec": {"f:paused": {}}}},
+                {"manager": "kustomize-controller", "operation": "Apply", "fieldsV1": {"f:spec": {}}},
+            ]}});
+            let drift = drift(&id(), &json!({"spec": {"x": null}}), &live, &Schema::unknown(), ApplyMethod::Flux);
+            drift.changes.into_iter().map(|difference| difference.path).collect::<Vec<_>>()
+        };
+        assert_eq!(drift_with("scale"), ["spec.paused"]);
+        assert_eq!(drift_with(""), ["spec.paused", "spec.replicas"]);
+        assert_eq!(drift_with("status"), Vec::<String>::new());
+    }
+
+    #[test]
+    fn without_managers_an_added_field_is_unsure_and_a_changed_one_is_drift() {
+        let before = json!({"spec": {"a": 1}});
+        let live = json!({"spec": {"a": 2, "b": 3}});
+        let found = drift(&id(), &before, &live, &Schema::unknown(), ApplyMethod::Flux);
+        assert_eq!(found.changes.iter().map(|difference| difference.path.as_str()).collect::<Vec<_>>(), ["spec.a"]);
+        assert_eq!(found.unsure.iter().map(|difference| difference.path.as_str()).collect::<Vec<_>>(), ["spec.b"]);
+    }
+}

@@ -1,0 +1,97 @@
+//! Field-by-field comparison of Kubernetes objects.
+//!
+//! An added or removed subtree is reported as one change, and so is a changed list.
+
+pub(super) mod crosscheck;
+pub(super) mod drift;
+pub(super) mod field_path;
+pub(super) mod normalize;
+
+use serde_json::{Value, json};
+
+use self::field_path::FieldPath;
+use crate::model::object::ObjectId;
+use crate::preview::Change;
+use crate::preview::identity::is_built_in;
+use crate::preview::schema::Node;
+
+/// Returns the fields that differ in meaning. For example, the quantities `1Gi` and `1024Mi` are equal.
+pub(crate) fn differences(before: &Value, after: &Value, node: &Node) -> Vec<Change> {
+    let mut changes = Vec::new();
+    compare(before, after, node, &FieldPath::default(), &Node::same, &mut changes);
+    changes
+}
+
+/// Returns the fields that differ once the API server has stored them.
+/// It normalizes quantities in built-in kinds, but keeps their spelling in custom resources.
+// RENAME: stored_differences
+pub(crate) fn stored(id: &ObjectId, before: &Value, after: &Value, node: &Node) -> Vec<Change> {
+    if is_built_in(id) {
+        return differences(before, after, node);
+    }
+    let mut changes = Vec::new();
+    compare(before, after, node, &FieldPath::default(), &|_, old, new| old == new, &mut changes);
+    changes
+}
+
+/// Appends the differences at or below `path` to `changes`.
+fn compare(
+    before: &Value,
+    after: &Value,
+    node: &Node,
+    path: &FieldPath,
+    is_same: &dyn Fn(&Node, &Value, &Value) -> bool,
+    changes: &mut Vec<Change>,
+) {
+    if is_same(node, before, after) {
+        return;
+    }
+    match (before, after) {
+        (Value::Object(old), Value::Object(new)) if node.is_granular() => {
+            let mut keys: Vec<&String> = old.keys().chain(new.keys()).collect();
+            keys.sort_unstable();
+            keys.dedup();
+            for key in keys {
+                let before = old.get(key).unwrap_or(&Value::Null);
+                let after = new.get(key).unwrap_or(&Value::Null);
+                compare(before, after, node.field(key), &path.child(key), is_same, changes);
+            }
+        }
+        _ => {
+            // Null counts as absent.
+            let present = |value: &Value| Some(value.clone()).filter(|value| !value.is_null());
+            changes.push(change(path, present(before), present(after)));
+        }
+    }
+}
+
+// RENAME: change_at
+pub(crate) fn change(path: &FieldPath, before: Option<Value>, after: Option<Value>) -> Change {
+    Change { pointer: path.pointer(), path: path.dotted(), before, after, by: None }
+}
+
+/// Strips an object down to its type, name and namespace. Creations and deletions are compared with this.
+// RENAME: identity_only
+pub(crate) fn bare(value: &Value) -> Value {
+    let metadata = json!({"name": value["metadata"]["name"], "namespace": value["metadata"]["namespace"]});
+    json!({"apiVersion": value["apiVersion"], "kind": value["kind"], "metadata": metadata})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::preview::schema::Schema;
+    use serde_json::json;
+
+    #[test]
+    fn an_added_part_is_one_field_and_a_list_is_one_field() {
+        let before = json!({"spec": {"a": 1, "list": [1], "gone": {"x": 1}}});
+        let after = json!({"spec": {"a": 1, "list": [1, 2], "new": {"y": {"z": 1}}, "none": null}});
+        let changes = differences(&before, &after, &Schema::unknown().root);
+        let summary: Vec<(&str, bool, bool)> = changes
+            .iter()
+            .map(|change| (change.path.as_str(), change.before.is_some(), change.after.is_some()))
+            .collect();
+        assert_eq!(summary, [("spec.gone", true, false), ("spec.list", true, true), ("spec.new", false, true)]);
+    }
+}

@@ -1,0 +1,131 @@
+//! Manifests, live objects and shortcuts for the preview's unit tests.
+
+use serde_json::{Value, json};
+
+use super::controller::controller;
+use super::{Action, ApplyMethod, Deployed, Merged, Options, RootPreview, SecretReading, preview};
+use crate::model::live::{Live, Reading};
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+
+pub(crate) fn cluster(size: u8, storages: &Value) -> Value {
+    json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "cluster1", "namespace": "pxc"},
+        "spec": {"pxc": {"size": size}, "backup": {"storages": storages, "schedule": [{"name": "daily"}]}}})
+}
+
+/// A Kustomization that prunes.
+pub(crate) fn kustomization() -> Value {
+    json!({"apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "metadata": {"name": "pxc", "namespace": "flux-system"}, "spec": {"path": "./pxc", "prune": true}})
+}
+
+/// An Application with automated sync, pruning and the given sync options.
+pub(crate) fn application(options: &[&str]) -> Value {
+    json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application", "metadata": {"name": "pxc", "namespace": "argocd"},
+        "spec": {"source": {"path": "pxc"}, "destination": {"namespace": "pxc"},
+            "syncPolicy": {"automated": {"prune": true}, "syncOptions": options}}})
+}
+
+/// A Kustomization or Application that uses `method`.
+pub(crate) fn owner(method: ApplyMethod) -> Value {
+    match method {
+        ApplyMethod::Flux => kustomization(),
+        ApplyMethod::ArgoCd => application(&[]),
+        ApplyMethod::ArgoCdSsa => application(&["ServerSideApply=true"]),
+    }
+}
+
+/// Returns the `fieldsV1` for a value, without identifying and generated fields.
+// RENAME: fields_v1
+pub(crate) fn fields(value: &Value) -> Value {
+    match value {
+        Value::Object(map) if !map.is_empty() => {
+            let skip =
+                |key: &str| ["apiVersion", "kind", "name", "namespace", "managedFields", "status"].contains(&key);
+            let mut all: serde_json::Map<String, Value> = map
+                .iter()
+                .filter(|(key, _)| !skip(key))
+                .map(|(key, value)| (format!("f:{key}"), fields(value)))
+                .collect();
+            all.insert(".".into(), json!({}));
+            Value::Object(all)
+        }
+        _ => json!({}),
+    }
+}
+
+/// Returns the live object that results from applying `manifest` to an empty cluster.
+pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
+    let mut live = manifest.clone();
+    let id = Object::new(manifest.clone()).id;
+    let metadata = live["metadata"].as_object_mut().unwrap();
+    if method.is_flux() {
+        let labels =
+            json!({"kustomize.toolkit.fluxcd.io/name": "pxc", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
+        metadata.insert("labels".into(), labels);
+    } else {
+        let text = format!("pxc:{}/{}:pxc/{}", id.group, id.kind, id.name);
+        metadata.insert("annotations".into(), json!({"argocd.argoproj.io/tracking-id": text}));
+    }
+    let sent = live.clone();
+    let (manager, operation) = match method {
+        ApplyMethod::Flux => ("kustomize-controller", "Apply"),
+        ApplyMethod::ArgoCd => ("argocd-controller", "Update"),
+        ApplyMethod::ArgoCdSsa => ("argocd-controller", "Apply"),
+    };
+    if method == ApplyMethod::ArgoCd {
+        let key = "kubectl.kubernetes.io/last-applied-configuration";
+        live["metadata"]["annotations"][key] = sent.to_string().into();
+    }
+    live["metadata"]["uid"] = "1".into();
+    live["metadata"]["managedFields"] = json!([
+        {"manager": manager, "operation": operation, "time": "2026-11-01T00:00:00Z", "fieldsV1": fields(&live)}]);
+    live
+}
+
+// RENAME: default_options
+pub(crate) fn options() -> Options {
+    Options { secrets: SecretReading::NotRead, operator: None, merged: Merged::default() }
+}
+
+// RENAME: changed_root
+pub(crate) fn root(before: &[&Value], after: &[&Value]) -> Deployed {
+    let objects = |values: &[&Value]| values.iter().map(|value| Object::new((*value).clone())).collect();
+    Deployed {
+        path: RepoPath::parse("pxc").unwrap(),
+        before: objects(before),
+        after: objects(after),
+        in_base: true,
+        in_head: true,
+    }
+}
+
+/// Returns the state of a cluster that contains `objects` and their `owner`.
+// RENAME: live_state
+pub(crate) fn live(objects: &[Value], owner: Value) -> Live {
+    let mut live = Live::default();
+    for value in objects.iter().cloned().chain([owner]) {
+        live.objects.insert(Object::new(value.clone()).id, Reading::Found(value));
+    }
+    live
+}
+
+/// Previews a root whose owner in Git uses `method`.
+// RENAME: run_preview
+pub(crate) fn previewed(root_change: &Deployed, live: &Live, method: ApplyMethod, options: &Options) -> RootPreview {
+    let controller = controller(&[owner(method)], live, root_change, None);
+    assert_eq!(controller.method, method);
+    preview(root_change, &controller, live, options)
+}
+
+pub(crate) const METHODS: [ApplyMethod; 3] = [ApplyMethod::Flux, ApplyMethod::ArgoCd, ApplyMethod::ArgoCdSsa];
+
+/// Returns whether any object is created, changed or deleted, or has drifted.
+// RENAME: has_differences
+pub(crate) fn differs(preview: &RootPreview) -> bool {
+    preview.objects.iter().any(|object| {
+        let acts = matches!(object.action, Action::Create | Action::Change | Action::Delete);
+        acts || [&object.intended, &object.effective, &object.drift].iter().any(|changes| !changes.is_empty())
+    })
+}

@@ -1,0 +1,210 @@
+//! Reads the settings that affect an apply from a Flux `Kustomization`.
+//!
+//! Settings that can change objects but that leeward does not evaluate are listed in `not_modelled`.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::model::object::ObjectId;
+use crate::model::path::RepoPath;
+use crate::model::substitution::Substitution;
+use crate::preview::controller::ignore_rules::{IgnoreRule, ignored_by_flux};
+use crate::preview::controller::selector::TargetSelector;
+use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, entries, strings, texts};
+
+/// The API group of the kind, and the prefix of the labels and annotations.
+pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
+/// The API group of Flux sources.
+pub(crate) const SOURCE_GROUP: &str = "source.toolkit.fluxcd.io";
+
+/// The settings of a `Kustomization`.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct FluxSettings {
+    /// Flux adds this name and namespace to every object as labels.
+    pub(crate) identity: Option<OwnerName>,
+    pub(crate) is_suspended: bool,
+    /// `spec.prune`, if known.
+    pub(crate) prune: Option<bool>,
+    /// `spec.force`: whether objects are recreated when an immutable field changes.
+    pub(crate) force: bool,
+    /// `spec.commonMetadata.labels`.
+    pub(crate) labels: BTreeMap<String, String>,
+    /// `spec.commonMetadata.annotations`.
+    pub(crate) annotations: BTreeMap<String, String>,
+    /// `spec.ignore`.
+    pub(crate) ignored: Vec<IgnoreRule>,
+    /// `spec.postBuild`, where set.
+    pub(crate) substitution: Option<Substitution>,
+    /// The annotations that Flux adds during its build because of `spec.buildMetadata`.
+    pub(crate) build_metadata: Vec<&'static str>,
+    pub(crate) not_modelled: Vec<UnmodelledSetting>,
+    /// `spec.decryption.provider`.
+    pub(crate) decryption: Option<String>,
+    /// `spec.path`, without the dots and slashes around it.
+    pub(crate) path: Option<String>,
+    /// The objects that Flux has applied. `None` if `status.inventory` is missing or cannot be parsed.
+    pub(crate) inventory: Option<Vec<ObjectId>>,
+    /// `spec.sourceRef`.
+    pub(crate) source: Option<ObjectId>,
+    /// `spec.dependsOn`.
+    pub(crate) depends_on: Vec<OwnerName>,
+    /// Whether the inventory has an entry that cannot be parsed.
+    pub(crate) is_inventory_unclear: bool,
+}
+
+impl FluxSettings {
+    /// Returns the source if it is a `GitRepository`.
+    pub(crate) fn git_source(&self) -> Option<&ObjectId> {
+        self.source.as_ref().filter(|source| source.kind == "GitRepository")
+    }
+
+    // RENAME: from_kustomization
+    pub(crate) fn of(owner: &Value) -> Self {
+        let spec = owner.get("spec").unwrap_or(&Value::Null);
+        let text = |pointer: &str| owner.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
+        let name = text("/metadata/name").map(str::to_owned);
+        let namespace = text("/metadata/namespace").unwrap_or("default").to_owned();
+        let listed = owner.pointer("/status/inventory/entries").and_then(Value::as_array);
+        // An unparsable entry could be any object, so it invalidates the whole inventory.
+        let inventory: Option<Vec<ObjectId>> =
+            listed.and_then(|listed| listed.iter().map(parse_inventory_entry).collect());
+        Self {
+            source: spec.get("sourceRef").and_then(|reference| parse_source_ref(reference, &namespace)),
+            depends_on: entries(spec, "dependsOn")
+                .filter_map(|(_, reference)| parse_dependency(reference, &namespace))
+                .collect(),
+            identity: name.map(|name| OwnerName { name, namespace }),
+            is_suspended: spec.get("suspend") == Some(&Value::Bool(true)),
+            prune: Some(spec.get("prune") == Some(&Value::Bool(true))),
+            force: spec.get("force") == Some(&Value::Bool(true)),
+            labels: texts(spec.pointer("/commonMetadata/labels")),
+            annotations: texts(spec.pointer("/commonMetadata/annotations")),
+            ignored: ignored_by_flux(spec),
+            substitution: spec.get("postBuild").and_then(Substitution::of),
+            build_metadata: strings(spec.get("buildMetadata"))
+                .iter()
+                .filter_map(|option| build_annotation(option))
+                .collect(),
+            not_modelled: unmodelled_settings(spec),
+            decryption: text("/spec/decryption/provider").map(str::to_owned),
+            path: spec.get("path").and_then(Value::as_str).and_then(normalize_path),
+            is_inventory_unclear: listed.is_some() && inventory.is_none(),
+            inventory,
+        }
+    }
+}
+
+/// Returns the annotation that an entry of `spec.buildMetadata` asks for.
+fn build_annotation(option: &str) -> Option<&'static str> {
+    match option {
+        "originAnnotations" => Some("config.kubernetes.io/origin"),
+        "transformerAnnotations" => Some("alpha.config.kubernetes.io/transformations"),
+        _ => None,
+    }
+}
+
+/// Parses `spec.sourceRef`, which defaults to the `namespace` of the Kustomization.
+fn parse_source_ref(reference: &Value, namespace: &str) -> Option<ObjectId> {
+    let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
+    let namespace = text("namespace").unwrap_or(namespace);
+    Some(ObjectId::within((SOURCE_GROUP, "v1", text("kind")?), (namespace, text("name")?)))
+}
+
+/// Parses an entry of `spec.dependsOn`, which defaults to the `namespace` of the Kustomization.
+fn parse_dependency(reference: &Value, namespace: &str) -> Option<OwnerName> {
+    let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
+    Some(OwnerName { name: text("name")?.to_owned(), namespace: text("namespace").unwrap_or(namespace).to_owned() })
+}
+
+/// Normalizes `spec.path`. Flux resolves even an absolute path from the top of the repository.
+fn normalize_path(path: &str) -> Option<String> {
+    RepoPath::parse(path.trim_start_matches('/')).ok().map(|path| path.as_str().to_owned())
+}
+
+fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
+    let mut settings = Vec::new();
+    for name in ["patches", "patchesJson6902", "patchesStrategicMerge"] {
+        for (index, entry) in entries(spec, name) {
+            let target = TargetSelector::of_patch(entry);
+            settings.push(UnmodelledSetting::new(format!("spec.{name}[{index}]"), target));
+        }
+    }
+    for name in ["images", "namePrefix", "nameSuffix", "components"] {
+        let is_given = spec.get(name).is_some_and(|value| match value {
+            Value::Array(items) => !items.is_empty(),
+            Value::String(text) => !text.is_empty(),
+            _ => false,
+        });
+        if is_given {
+            settings.push(UnmodelledSetting::kustomize_option("spec", name));
+        }
+    }
+    if spec.get("kubeConfig").is_some_and(Value::is_object) {
+        settings.push(UnmodelledSetting::new("spec.kubeConfig".to_owned(), TargetSelector::Unsure));
+    }
+    settings
+}
+
+/// Parses an entry whose ID has the form `<namespace>_<name>_<group>_<kind>`.
+fn parse_inventory_entry(entry: &Value) -> Option<ObjectId> {
+    let mut parts = entry.get("id")?.as_str()?.split('_');
+    let namespace = parts.next()?;
+    let name = parts.next()?;
+    // Flux encodes a colon, which RBAC names may contain, as two underscores.
+    let rest: Vec<&str> = parts.collect();
+    let kind = rest.last()?;
+    let group = rest.get(rest.len().checked_sub(2)?)?;
+    let name_suffix: String =
+        rest[..rest.len() - 2].iter().map(|part| if part.is_empty() { ":" } else { *part }).collect();
+    Some(ObjectId {
+        group: (*group).to_owned(),
+        version: entry.get("v").and_then(Value::as_str).unwrap_or_default().to_owned(),
+        kind: (*kind).to_owned(),
+        namespace: Some(namespace.to_owned()).filter(|namespace| !namespace.is_empty()),
+        name: format!("{name}{name_suffix}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn reads_inventory_entries_with_and_without_namespace_and_colon() {
+        let parse = |id: &str| parse_inventory_entry(&json!({"id": id, "v": "v1"})).unwrap();
+        let id = parse("pxc_cluster1_pxc.percona.com_PerconaXtraDBCluster");
+        assert_eq!(
+            (id.to_string(), id.group.as_str()),
+            ("PerconaXtraDBCluster pxc/cluster1".into(), "pxc.percona.com")
+        );
+        assert_eq!(parse("_pxc__Namespace").to_string(), "Namespace pxc");
+        let role = parse("pxc_a__b_rbac.authorization.k8s.io_Role");
+        assert_eq!((role.name.as_str(), role.kind.as_str()), ("a:b", "Role"));
+    }
+
+    #[test]
+    fn lists_unmodelled_settings() {
+        let settings = FluxSettings::of(&json!({"metadata": {"name": "pxc", "namespace": "flux-system"}, "spec": {
+            "prune": true, "patches": [{"target": {"kind": "Secret"}, "patch": "x"}], "namePrefix": "", "images": [{}],
+        }}));
+        let fields: Vec<&str> = settings.not_modelled.iter().map(|setting| setting.field.as_str()).collect();
+        assert_eq!(fields, ["spec.patches[0]", "spec.images"]);
+        assert_eq!((settings.prune, settings.is_suspended, settings.inventory), (Some(true), false, None));
+    }
+
+    #[test]
+    fn normalizes_paths_and_discards_a_partly_unparsable_inventory() {
+        let parse = |path: &str, ids: &[&str]| {
+            let entries: Vec<Value> = ids.iter().map(|id| json!({"id": id, "v": "v1"})).collect();
+            let owner = json!({"spec": {"path": path}, "status": {"inventory": {"entries": entries}}});
+            let settings = FluxSettings::of(&owner);
+            (settings.path, settings.inventory.map(|all| all.len()), settings.is_inventory_unclear)
+        };
+        assert_eq!(parse("./a//b/", &["_pxc__Namespace"]), (Some("a/b".into()), Some(1), false));
+        assert_eq!(parse("/.hidden/../a", &["_pxc__Namespace", "odd"]), (Some("a".into()), None, true));
+        assert_eq!(parse(".hidden", &[]), (Some(".hidden".into()), Some(0), false));
+        assert_eq!(parse("../a", &[]), (None, Some(0), false));
+    }
+}

@@ -1,0 +1,83 @@
+//! Flux variables that cannot be substituted, and their effect on a preview.
+//!
+//! Flux substitutes variables in all objects before it applies any, so one error blocks the whole root.
+
+use crate::model::finding::Finding;
+use crate::model::live::{Reason, Trouble};
+use crate::model::substitution::{Substitution, Unfilled};
+use crate::preview::diff::field_path::FieldPath;
+use crate::preview::identity::ManifestPair;
+use crate::preview::{Action, Basis, ObjectPreview, RootPreview};
+
+const UNSET_ID: &str = "variable-unset";
+const INVALID_ID: &str = "variable-invalid";
+
+impl RootPreview {
+    /// Returns whether a current release of Flux refuses to build the root after the merge.
+    pub fn is_build_refused(&self) -> bool {
+        self.findings.iter().any(|finding| [UNSET_ID, INVALID_ID].contains(&finding.id))
+    }
+}
+
+/// Returns warnings about variables that fail the build or may fail it, and marks the affected objects as unknown.
+///
+/// Predicted changes and deletions stay visible: Flux before 2.9 applies them despite an unset variable.
+pub(crate) fn check_variables(
+    substitution: &Substitution,
+    pairs: &[ManifestPair<'_>],
+    objects: &mut [ObjectPreview],
+) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = substitution.variables.keys().filter_map(|name| check_name(name)).collect();
+
+    for (pair, object) in pairs.iter().zip(objects) {
+        let Some(finding) = check_object(substitution, *pair) else { continue };
+        findings.push(finding);
+
+        if object.action == Action::Unchanged {
+            object.action = Action::CannotTell;
+            object.basis = Basis::Nothing;
+            object.trouble.get_or_insert_with(|| Trouble::new(Reason::NotModelled, "a variable has no known value"));
+        }
+    }
+
+    findings
+}
+
+fn check_name(name: &str) -> Option<Finding> {
+    let is_valid =
+        name.starts_with(|c: char| !c.is_ascii_digit()) && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+
+    (!is_valid).then(|| {
+        let message = format!("`{}` is not a valid variable name: Flux refuses the build", name.escape_debug());
+        Finding::warn(INVALID_ID, message).hint("spec.postBuild.substitute")
+    })
+}
+
+/// Reports the first unset variable of an object, or else the first unknown one that the change introduces.
+fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<Finding> {
+    let mut after = pair.after?.clone();
+    let unfilled = substitution.fill(&mut after);
+    let locate = |field: &Unfilled| format!("`{}` of `{}`", FieldPath::parse(&field.pointer).dotted(), pair.id);
+
+    if let Some(field) = unfilled.iter().find(|field| field.is_unset) {
+        // In a Secret, text that looks like a variable may be part of a password.
+        let reason = if pair.id.is_secret() {
+            "a variable has neither a value nor a default: Flux 2.9 and newer refuse the build"
+        } else {
+            &field.why
+        };
+
+        return Some(Finding::warn(UNSET_ID, format!("{}: {reason}", locate(field))).hint("spec.postBuild.substitute"));
+    }
+
+    let mut before = pair.before.cloned().unwrap_or_default();
+    substitution.fill(&mut before);
+
+    let field = unfilled.iter().find(|field| before.pointer(&field.pointer) != after.pointer(&field.pointer))?;
+    let message = format!(
+        "{} changes to a variable that leeward cannot evaluate: if it is unset or malformed, Flux refuses the build",
+        locate(field)
+    );
+
+    Some(Finding::warn("variable-unknown", message))
+}

@@ -1,0 +1,77 @@
+//! Previews the creation of an object, and warns if its namespace or CRD is missing.
+
+use crate::model::finding::Finding;
+use crate::model::live::Absence;
+use crate::model::object::ObjectId;
+use crate::model::shell::kubectl;
+use crate::preview::api_server::refusal::ApplyRefusal;
+use crate::preview::api_server::{dry_run, refusal, undeclared};
+use crate::preview::context::RootContext;
+use crate::preview::controller::desired::sent;
+use crate::preview::diff::normalize::comparable;
+use crate::preview::diff::{bare, differences};
+use crate::preview::identity::ManifestPair;
+use crate::preview::phrases::RECREATED;
+use crate::preview::schema::Schema;
+use crate::preview::{Action, Basis, ObjectPreview, argocd, flux};
+
+/// Fills in `preview` for an object that does not exist in the cluster.
+// RENAME: preview_creation
+pub(crate) fn absent(
+    pair: ManifestPair<'_>,
+    absence: Absence,
+    schema: &Schema,
+    context: &RootContext<'_>,
+    preview: &mut ObjectPreview,
+) {
+    preview.basis = Basis::Predicted;
+    let Some(after) = pair.after else {
+        preview.action = Action::Unchanged;
+        return;
+    };
+    let skip_reason = if context.controller.method.is_flux() {
+        flux::is_excluded(after).then(|| "an annotation tells Flux not to apply it".to_owned())
+    } else {
+        argocd::hook(after).map(argocd::left)
+    };
+    if let Some(why) = skip_reason {
+        preview.action = Action::Unchanged;
+        preview.findings.push(Finding::note("left-alone", why));
+        return;
+    }
+    let desired = sent(after, pair.id, context.controller, None);
+    let mut value = desired.value;
+    schema.defaulted(&mut value);
+
+    preview.action = Action::Create;
+    preview.unsure = desired.unsure;
+    dry_run::hold_new(pair.id, &mut value, schema, context.live, preview);
+    preview.effective = differences(&bare(&value), &comparable(&value), &schema.root);
+    if pair.before.is_some() {
+        preview.findings.push(Finding::warn("gone-from-cluster", RECREATED));
+    }
+    preview.findings.extend(check_prerequisites(pair.id, absence, context));
+
+    let undeclared = undeclared::refused(pair.id, after, None, schema, context, preview);
+    let dry_run = dry_run::refusal(pair.id, preview, context);
+    refusal::unmade(ApplyRefusal::of(&undeclared, &[], &[], dry_run), preview);
+}
+
+/// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a warning.
+fn check_prerequisites(id: &ObjectId, absence: Absence, context: &RootContext<'_>) -> Option<Finding> {
+    let namespace = id.namespace.as_deref().unwrap_or_default();
+    let (prerequisite, is_created) = match absence {
+        Absence::Object => return None,
+        Absence::Namespace => (format!("namespace `{namespace}`"), context.creates_namespace(id)),
+        Absence::Kind => (format!("kind `{}` of `{}`", id.kind, id.group), context.creates_kind(id)),
+    };
+    if is_created {
+        return Some(Finding::note("made-in-order", format!("{prerequisite} is created first, by the same root")));
+    }
+    let message = format!("unverified: {prerequisite} does not exist, and this root does not create it");
+    if absence == Absence::Kind {
+        return Some(Finding::warn("kind-missing", message));
+    }
+    let hint = kubectl("create", ("namespace", namespace, None));
+    Some(hint.into_iter().fold(Finding::warn("namespace-missing", message), Finding::hint))
+}

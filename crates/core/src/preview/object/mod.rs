@@ -1,0 +1,233 @@
+//! Previews one object: decides whether it is created, updated, moved or pruned, and computes its differences.
+//!
+//! An object that was not read is reported as unknown, never as unchanged.
+
+pub(super) mod create;
+pub(super) mod moved;
+pub(super) mod prediction;
+pub(super) mod update;
+
+use serde_json::Value;
+
+use self::prediction::ApplyInput;
+use self::update::applied;
+use crate::model::finding::Finding;
+use crate::model::live::{Reading, Reason, Trouble};
+use crate::model::object::ObjectId;
+use crate::preview::api_server::{builtin, undeclared};
+use crate::preview::context::RootContext;
+use crate::preview::controller::desired::sent;
+use crate::preview::controller::prune::{PruneOutcome, leaving, loss};
+use crate::preview::controller::unmodelled;
+use crate::preview::diff::drift::drift;
+use crate::preview::diff::field_path::within;
+use crate::preview::diff::normalize::comparable;
+use crate::preview::diff::{bare, differences, stored};
+use crate::preview::identity::{ManifestPair, reading};
+use crate::preview::phrases::{
+    COMES_FROM, MAY_CHANGE_AFTER_BUILD, MOVES_TO, NO_VALUES, ONLY_METADATA, SECRET_NOT_READ, STAYS,
+};
+use crate::preview::schema::Schema;
+use crate::preview::shared::ControlledRoot;
+use crate::preview::{Action, Basis, Change, ObjectPreview, SecretReading, Unsure};
+
+/// The inputs for the preview of one object.
+struct ObjectPreviewer<'a> {
+    pair: ManifestPair<'a>,
+    schema: Schema,
+    /// The root that the object moves from in the same change, if any.
+    old_root: Option<ControlledRoot<'a>>,
+    context: &'a RootContext<'a>,
+}
+
+/// Returns the redacted preview of one object.
+// RENAME: preview_object
+pub(crate) fn object(pair: ManifestPair<'_>, context: &RootContext<'_>) -> ObjectPreview {
+    let (old_root, old_manifest) = moved::giver(pair, context).unzip();
+    let pair = ManifestPair { before: pair.before.or(old_manifest), ..pair };
+    let previewer = ObjectPreviewer { pair, schema: context.shared.schema(pair.id), old_root, context };
+
+    let mut preview = previewer.empty_preview();
+    preview.intended = previewer.intended();
+    match previewer.reading() {
+        Err(error) => preview.trouble = Some(error),
+        Ok(Reading::Unread(error)) => preview.trouble = Some(error.clone()),
+        Ok(Reading::Absent(absence)) => create::absent(pair, *absence, &previewer.schema, context, &mut preview),
+        Ok(Reading::Found(live)) => previewer.preview_existing(live, &mut preview),
+    }
+    if preview.action != Action::Delete
+        && let Some(message) = previewer.unmodelled_reason()
+    {
+        preview.trouble.get_or_insert_with(|| Trouble::new(Reason::NotModelled, message));
+        preview.action = Action::CannotTell;
+        preview.basis = Basis::Nothing;
+        preview.effective.clear();
+    }
+    if let Some(after) = pair.after {
+        let live = previewer.reading().ok().and_then(Reading::found);
+        undeclared::doubt(after, live, &previewer.schema, context.controller, &mut preview);
+    }
+    context.shared.redactor.object(&mut preview);
+    preview
+}
+
+impl ObjectPreviewer<'_> {
+    fn empty_preview(&self) -> ObjectPreview {
+        ObjectPreview {
+            id: self.pair.id.clone(),
+            action: Action::CannotTell,
+            trouble: None,
+            basis: Basis::Nothing,
+            intended: Vec::new(),
+            drift: Vec::new(),
+            effective: Vec::new(),
+            unsure: Vec::new(),
+            findings: Vec::new(),
+        }
+    }
+
+    /// Returns the result of reading the object. Without `--secrets`, a Secret counts as unread even if it is available.
+    fn reading(&self) -> Result<&Reading, Trouble> {
+        let id = self.pair.id;
+        if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
+            let error = Trouble::new(Reason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
+            return Err(error.hint("--secrets metadata"));
+        }
+        let not_read = || Trouble::new(Reason::NotAsked, format!("`{id}` was not read"));
+        reading(self.context.live, id).ok_or_else(not_read)
+    }
+
+    /// Returns the differences between the base and head commits.
+    fn intended(&self) -> Vec<Change> {
+        let node = &self.schema.root;
+        let before = self.pair.before.map(comparable);
+        let after = self.pair.after.map(comparable);
+        match (before, after) {
+            (Some(before), Some(after)) => stored(self.pair.id, &before, &after, node),
+            (None, Some(after)) => differences(&bare(&after), &after, node),
+            (Some(before), None) => differences(&before, &bare(&before), node),
+            (None, None) => Vec::new(),
+        }
+    }
+
+    /// Explains which controller settings make the outcome for this object unpredictable, if any do.
+    fn unmodelled_reason(&self) -> Option<String> {
+        let value = self.pair.after.or(self.pair.before)?;
+        let id = self.pair.id;
+        let controller = self.context.controller;
+        match unmodelled::touching(id, value, controller) {
+            Some(settings) => Some(format!("{settings}{MAY_CHANGE_AFTER_BUILD}")),
+            None => unmodelled::failing(id, value, controller, &self.schema.root),
+        }
+    }
+
+    fn current_root(&self) -> ControlledRoot<'_> {
+        ControlledRoot { root: self.context.root, controller: self.context.controller }
+    }
+
+    fn preview_existing(&self, live: &Value, preview: &mut ObjectPreview) {
+        let controller = self.context.controller;
+        let id = self.pair.id;
+        // The API server applies defaults on every read, but an object loaded from a file may lack them.
+        let mut defaulted = live.clone();
+        builtin::defaulted(id, &self.schema, &mut defaulted);
+        let live = &defaulted;
+
+        let desired = |value: Option<&Value>, controller| value.map(|value| sent(value, id, controller, Some(live)));
+        let old_controller = self.old_root.map_or(controller, |old_root| old_root.controller);
+        let before = desired(self.pair.before, old_controller);
+        let after = desired(self.pair.after, controller);
+        if let Some(before) = &before {
+            let detected = drift(id, &before.value, live, &self.schema, old_controller.method);
+            preview.drift = detected.changes;
+            preview.unsure = detected.unsure;
+        }
+        let handover = self.old_root.map(|old_root| moved::handover(id, live, old_root, self.current_root()));
+        match (after, &handover) {
+            (Some(_), Some(PruneOutcome::Unsure(error))) => preview.trouble = Some(error.clone()),
+            (Some(after), Some(PruneOutcome::Deleted)) if let Some(old_root) = self.old_root => {
+                moved::recreated(after, &self.schema, old_root, self.current_root(), preview);
+            }
+            (Some(after), _) => {
+                let schema = &self.schema;
+                let before = before.as_ref().map(|sent| &sent.value);
+                preview.unsure.extend(after.unsure);
+                applied(
+                    &ApplyInput { id, before, sent: &after.value, live, schema, controller },
+                    self.context,
+                    preview,
+                );
+            }
+            (None, _) => self.preview_removal(live, preview),
+        }
+        if let Some((old_root, handover)) = self.old_root.zip(handover) {
+            preview.findings.push(moved::finding(COMES_FROM, &old_root.root.path, &handover));
+        }
+        preview.findings.extend(terminating_finding(id, live));
+        if id.is_secret() && self.context.options.secrets == SecretReading::Metadata {
+            discard_secret_values(preview);
+        }
+    }
+
+    /// Previews a live object that is no longer in this root after the merge.
+    fn preview_removal(&self, live: &Value, preview: &mut ObjectPreview) {
+        preview.basis = Basis::Predicted;
+        let new_root = moved::taker(self.pair.id, self.context);
+        let outcome = match new_root {
+            Some(new_root) => {
+                let handover = moved::handover(self.pair.id, live, self.current_root(), new_root);
+                preview.findings.push(moved::finding(MOVES_TO, &new_root.root.path, &handover));
+                handover
+            }
+            None => leaving(self.pair.id, live, self.context.controller),
+        };
+        match outcome {
+            PruneOutcome::Deleted => {
+                let live = comparable(live);
+                preview.action = Action::Delete;
+                preview.effective = differences(&live, &bare(&live), &self.schema.root);
+                preview.findings.extend(loss(self.pair.id));
+            }
+            PruneOutcome::Kept(_) if new_root.is_some() => preview.action = Action::Unchanged,
+            PruneOutcome::Kept(why) => {
+                preview.action = Action::Unchanged;
+                preview.findings.push(Finding::warn("not-pruned", format!("{STAYS}{why}")));
+            }
+            PruneOutcome::Unsure(error) => {
+                preview.trouble = Some(error);
+                preview.basis = Basis::Nothing;
+            }
+        }
+    }
+}
+
+/// Warns if the object is already being deleted and only waits for its finalizers.
+fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
+    let since = live.pointer("/metadata/deletionTimestamp")?.as_str()?;
+    let finalizers = live.pointer("/metadata/finalizers").and_then(Value::as_array).into_iter().flatten();
+    let names: Vec<&str> = finalizers.filter_map(Value::as_str).collect();
+    let message = format!(
+        "`{id}` is being deleted since {since} and waits for `{}`: changes to it will be lost",
+        names.join("`, `")
+    );
+    Some(Finding::warn("being-deleted", message))
+}
+
+/// Discards predictions about the values of a Secret when only its metadata was read.
+fn discard_secret_values(preview: &mut ObjectPreview) {
+    let is_value = |pointer: &str| !within(pointer, "/metadata");
+    let values_differ = preview.effective.iter().chain(&preview.intended).any(|change| is_value(&change.pointer));
+    preview.drift.retain(|change| !is_value(&change.pointer));
+    preview.effective.retain(|change| !is_value(&change.pointer));
+    preview.unsure.retain(|unsure| !is_value(&unsure.pointer));
+    preview.findings.retain(|finding| !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id));
+    if preview.action == Action::Delete || !values_differ {
+        return;
+    }
+    preview.unsure.push(Unsure { pointer: "/data".into(), path: "data".into(), why: ONLY_METADATA.into() });
+    if preview.effective.is_empty() {
+        preview.action = Action::CannotTell;
+        preview.basis = Basis::Nothing;
+        preview.trouble.get_or_insert_with(|| Trouble::new(Reason::NotAsked, NO_VALUES));
+    }
+}

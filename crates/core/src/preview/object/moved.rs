@@ -1,0 +1,148 @@
+//! Previews an object that moves from one root to another in the same change.
+//!
+//! The controller of the old root may prune the object before the controller of the new root adopts it.
+//! If nothing fixes the order of the two, the outcome is reported as unknown.
+
+use serde_json::Value;
+
+use crate::model::finding::Finding;
+use crate::model::live::{Reason, Trouble};
+use crate::model::object::{Object, ObjectId};
+use crate::model::path::RepoPath;
+use crate::model::shell::kubectl_of;
+use crate::preview::argocd::settings::SYNC_OPTIONS;
+use crate::preview::context::RootContext;
+use crate::preview::controller::desired::DesiredObject;
+use crate::preview::controller::prune::{PruneOutcome, leaving};
+use crate::preview::diff::normalize::comparable;
+use crate::preview::diff::{bare, differences};
+use crate::preview::flux::settings::FLUX_GROUP;
+use crate::preview::identity::ManifestPair;
+use crate::preview::phrases::{APPLIES_BOTH, DELETED_FIRST, MAY_DELETE, NOT_HEALED, ORDER_UNDEFINED, TAKES_OVER};
+use crate::preview::schema::Schema;
+use crate::preview::shared::ControlledRoot;
+use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview, RootController};
+
+/// Returns the other roots that may be applied to the same cluster.
+fn other_roots<'a>(context: &RootContext<'a>) -> impl Iterator<Item = ControlledRoot<'a>> {
+    let path = &context.root.path;
+    let controller = context.controller;
+    context.shared.roots.iter().copied().filter(move |other| {
+        let same_owner_name = controller.owner.is_some() && other.controller.owner == controller.owner;
+        other.root.path != *path && !other.controller.target.is_apart(&controller.target, same_owner_name)
+    })
+}
+
+fn find_object<'a>(objects: &'a [Object], id: &ObjectId) -> Option<&'a Object> {
+    objects.iter().find(|object| object.id.key() == id.key())
+}
+
+/// Returns the root that an object moves to from the current one.
+// RENAME: find_new_root
+pub(crate) fn taker<'a>(id: &ObjectId, context: &RootContext<'a>) -> Option<ControlledRoot<'a>> {
+    other_roots(context).find(|other| find_object(&other.root.after, id).is_some())
+}
+
+/// Returns the root that an object moves from, and its manifest in that root.
+// RENAME: find_old_root
+pub(crate) fn giver<'a>(pair: ManifestPair<'_>, context: &RootContext<'a>) -> Option<(ControlledRoot<'a>, &'a Value)> {
+    if pair.before.is_some() || pair.after.is_none() {
+        return None;
+    }
+    other_roots(context)
+        .filter(|other| find_object(&other.root.after, pair.id).is_none())
+        .find_map(|other| Some((other, &find_object(&other.root.before, pair.id)?.value)))
+}
+
+/// Predicts whether a live object is pruned during its move from the `old` root to the `new` one.
+// RENAME: predict_handover
+pub(crate) fn handover(id: &ObjectId, live: &Value, old: ControlledRoot<'_>, new: ControlledRoot<'_>) -> PruneOutcome {
+    let name = |side: ControlledRoot<'_>| match &side.controller.owner {
+        Some(owner) => format!("`{owner}`"),
+        None => format!("what applies `{}`", side.root.path),
+    };
+    let is_same_owner = old.controller.owner.is_some() && old.controller.owner == new.controller.owner;
+    if is_same_owner && !old.root.in_head && !new.root.in_base {
+        return PruneOutcome::Kept(format!("{}{APPLIES_BOTH}", name(old)));
+    }
+    match leaving(id, live, old.controller) {
+        PruneOutcome::Kept(why) => PruneOutcome::Kept(format!("{} does not delete it: {why}", name(old))),
+        PruneOutcome::Unsure(error) => PruneOutcome::Unsure(error),
+        PruneOutcome::Deleted
+            if !is_same_owner && let Some(is_kept) = is_adopted_first(old.controller, new.controller) =>
+        {
+            if is_kept {
+                PruneOutcome::Kept(format!("{}{TAKES_OVER}", name(new)))
+            } else {
+                PruneOutcome::Deleted
+            }
+        }
+        PruneOutcome::Deleted => {
+            let message = format!("{}{MAY_DELETE}{}{ORDER_UNDEFINED}", name(old), name(new));
+            let annotation = match old.controller.method {
+                ApplyMethod::Flux => format!("{FLUX_GROUP}/prune=disabled"),
+                ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => format!("{SYNC_OPTIONS}=Prune=false"),
+            };
+            let hint = kubectl_of("annotate", id).map(|command| format!("{command} {annotation}"));
+            PruneOutcome::Unsure(hint.into_iter().fold(Trouble::new(Reason::Undecided, message), Trouble::hint))
+        }
+    }
+}
+
+/// Returns whether `new` adopts the object before `old` can prune it, or `None` if the order is undefined.
+fn is_adopted_first(old: &RootController, new: &RootController) -> Option<bool> {
+    // Flux and Argo CD keep each other's tracking metadata, so the old controller prunes the object in any case.
+    if old.method.is_flux() != new.method.is_flux() {
+        return Some(false);
+    }
+    let is_paused = |controller: &RootController| {
+        if controller.method.is_flux() { controller.flux.is_suspended } else { controller.argo.pause_reason.is_some() }
+    };
+    match (is_paused(old), is_paused(new)) {
+        (true, false) => Some(true),
+        (false, true) => Some(false),
+        _ if depends_on(old, new) => Some(true),
+        _ => depends_on(new, old).then_some(false),
+    }
+}
+
+/// Returns whether Flux applies `dependent` only after `dependency` has applied the same revision of the same source.
+fn depends_on(dependent: &RootController, dependency: &RootController) -> bool {
+    let is_listed = dependency.flux.identity.as_ref().is_some_and(|name| dependent.flux.depends_on.contains(name));
+    is_listed && dependent.flux.source == dependency.flux.source
+}
+
+/// Fills in `preview` for an object that the old root deletes and the new root creates again.
+// RENAME: preview_recreation
+pub(crate) fn recreated(
+    after: DesiredObject,
+    schema: &Schema,
+    old: ControlledRoot<'_>,
+    new: ControlledRoot<'_>,
+    preview: &mut ObjectPreview,
+) {
+    if old.controller.method.is_flux() && !new.controller.method.is_flux() && !new.controller.argo.self_heal {
+        preview.trouble = Some(Trouble::new(Reason::Undecided, NOT_HEALED));
+        return;
+    }
+    let mut value = after.value;
+    schema.defaulted(&mut value);
+
+    preview.action = Action::Create;
+    preview.basis = Basis::Predicted;
+    preview.unsure = after.unsure;
+    preview.effective = differences(&bare(&value), &comparable(&value), &schema.root);
+}
+
+/// Reports the move, as a warning if the object may be deleted. `direction` is the start of the message.
+pub(crate) fn finding(direction: &str, root: &RepoPath, handover: &PruneOutcome) -> Finding {
+    let message = |why: &str| format!("{direction}`{root}`: {why}");
+    match handover {
+        PruneOutcome::Kept(why) => Finding::note("moves-root", message(why)),
+        PruneOutcome::Unsure(error) => Finding::warn("moves-root", message(&error.fact)),
+        PruneOutcome::Deleted => Finding::warn("moves-root", message(DELETED_FIRST)),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,251 @@
+//! Tests of objects that move between roots, for each order in which the two controllers can run.
+
+use serde_json::{Value, json};
+
+use crate::model::live::{Live, Reason};
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::preview::controller::controller;
+use crate::preview::controller::target::DeployTarget;
+use crate::preview::fixtures::{METHODS, applied, cluster, live, options};
+use crate::preview::{
+    Action, ApplyMethod, Deployed, ObjectPreview, RootController, RootPreview, Shared, preview_among,
+};
+
+/// Returns an owner that deploys the folder `name`. The live objects of the fixtures belong to `pxc`.
+fn owner(method: ApplyMethod, name: &str) -> Value {
+    let mut owner = crate::preview::fixtures::owner(method);
+    owner["metadata"]["name"] = name.into();
+    let source = if method == ApplyMethod::Flux { "/spec/path" } else { "/spec/source/path" };
+    *owner.pointer_mut(source).unwrap() = format!("./{name}").into();
+    owner
+}
+
+/// Moves an object from the root `pxc` to the root `new`, whose owners are `from` and `to`.
+/// Returns its previews in the old and the new root.
+fn preview_move(live_as: ApplyMethod, from: &Value, to: &Value) -> (ObjectPreview, ObjectPreview) {
+    let before = cluster(3, &json!({}));
+    let after = cluster(4, &json!({}));
+    let mut live = live(&[applied(&before, live_as)], from.clone());
+    live.objects.insert(Object::new(to.clone()).id, crate::model::live::Reading::Found(to.clone()));
+    let [old, new] = preview_roots(&before, &after, from, to, &live);
+    (old.objects.into_iter().next().unwrap(), new.objects.into_iter().next().unwrap())
+}
+
+fn preview_roots(before: &Value, after: &Value, from: &Value, to: &Value, live: &Live) -> [RootPreview; 2] {
+    let objects = |value: &Value| vec![Object::new(value.clone())];
+    let path = |path: &str| RepoPath::parse(path).unwrap();
+    let old = Deployed { path: path("pxc"), before: objects(before), after: Vec::new(), in_base: true, in_head: false };
+    let new = Deployed { path: path("new"), before: Vec::new(), after: objects(after), in_base: false, in_head: true };
+    let controller_for = |root_change: &Deployed, owner: &Value| -> RootController {
+        controller(std::slice::from_ref(owner), live, root_change, None)
+    };
+    let old_controller = controller_for(&old, from);
+    let new_controller = controller_for(&new, to);
+    let options = options();
+    let both = [(&old, &old_controller), (&new, &new_controller)];
+    let shared = Shared::of(&both, live, &options);
+    let preview_root = |root_change, controller| preview_among(root_change, controller, live, &options, &shared);
+    [preview_root(&old, &old_controller), preview_root(&new, &new_controller)]
+}
+
+fn move_message(object: &ObjectPreview) -> &str {
+    &object.findings.iter().find(|finding| finding.id == "moves-root").unwrap().fact
+}
+
+fn reports_deletion(object: &ObjectPreview) -> bool {
+    object.action == Action::Delete || object.findings.iter().any(|finding| finding.id == "deletes-data")
+}
+
+#[test]
+fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
+    for method in METHODS {
+        let (old, new) = preview_move(method, &owner(method, "pxc"), &owner(method, "new"));
+        let reasons = [&old, &new].map(|object| object.trouble.as_ref().map(|error| error.reason));
+        assert_eq!((old.action, new.action), (Action::CannotTell, Action::CannotTell), "{method:?}");
+        assert_eq!(reasons, [Some(Reason::Undecided); 2], "{method:?}");
+        assert!(!reports_deletion(&old) && old.effective.is_empty() && new.effective.is_empty());
+        // The intended change is relative to the old root, so it is the size and not the whole object.
+        assert_eq!(new.intended.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(), ["spec.pxc.size"]);
+        assert_eq!(new.drift, [], "{method:?}");
+    }
+    let (old, new) =
+        preview_move(ApplyMethod::Flux, &owner(ApplyMethod::Flux, "pxc"), &owner(ApplyMethod::Flux, "new"));
+    let message = "`Kustomization flux-system/pxc` may delete it before `Kustomization flux-system/new` takes it over, or after: which comes first is not known";
+    assert_eq!(move_message(&old), format!("moves to the root `new`: {message}"));
+    assert_eq!(move_message(&new), format!("comes from the root `pxc`: {message}"));
+    let hint = "kubectl annotate perconaxtradbcluster.pxc.percona.com cluster1 -n pxc kustomize.toolkit.fluxcd.io/prune=disabled";
+    assert_eq!(old.trouble.unwrap().hint_text().as_deref(), Some(hint));
+}
+
+#[test]
+fn renaming_the_folder_of_an_owner_keeps_the_object() {
+    for method in METHODS {
+        let same = owner(method, "pxc");
+        let (old, new) = preview_move(method, &same, &same);
+        assert_eq!(
+            (old.action, new.action, reports_deletion(&old)),
+            (Action::Unchanged, Action::Change, false),
+            "{method:?}"
+        );
+        assert_eq!(new.effective.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(), ["spec.pxc.size"]);
+    }
+}
+
+#[test]
+fn a_controller_that_does_not_prune_hands_over() {
+    for method in METHODS {
+        let mut from = owner(method, "pxc");
+        let prune = if method == ApplyMethod::Flux { "/spec/prune" } else { "/spec/syncPolicy/automated/prune" };
+        *from.pointer_mut(prune).unwrap() = false.into();
+        let (old, new) = preview_move(method, &from, &owner(method, "new"));
+        assert_eq!((old.action, new.action), (Action::Unchanged, Action::Change), "{method:?}");
+        assert!(!new.findings.iter().any(|finding| finding.id == "adopts-object"));
+        assert!(move_message(&new).contains("does not delete it"), "{}", move_message(&new));
+    }
+}
+
+#[test]
+fn paused_controller_runs_second() {
+    let suspended = |name: &str| {
+        let mut owner = owner(ApplyMethod::Flux, name);
+        owner["spec"]["suspend"] = true.into();
+        owner
+    };
+    let (old, new) = preview_move(ApplyMethod::Flux, &suspended("pxc"), &owner(ApplyMethod::Flux, "new"));
+    assert_eq!((old.action, new.action), (Action::Unchanged, Action::Change));
+    let (old, new) = preview_move(ApplyMethod::Flux, &owner(ApplyMethod::Flux, "pxc"), &suspended("new"));
+    assert_eq!((old.action, new.action, reports_deletion(&old)), (Action::Delete, Action::Create, true));
+    let manual = {
+        let mut owner = owner(ApplyMethod::ArgoCd, "new");
+        owner["spec"]["syncPolicy"] = json!({});
+        owner
+    };
+    let (old, new) = preview_move(ApplyMethod::ArgoCd, &owner(ApplyMethod::ArgoCd, "pxc"), &manual);
+    assert_eq!((old.action, new.action, reports_deletion(&old)), (Action::Delete, Action::Create, true));
+}
+
+#[test]
+fn dependent_kustomization_runs_second() {
+    let from_source = |name: &str, depends_on: Option<&str>| {
+        let mut owner = owner(ApplyMethod::Flux, name);
+        owner["spec"]["sourceRef"] = json!({"kind": "GitRepository", "name": "fleet"});
+        owner["spec"]["dependsOn"] = depends_on.map(|name| json!([{"name": name}])).unwrap_or_default();
+        owner
+    };
+    let actions = |from: &Value, to: &Value| {
+        let (old, new) = preview_move(ApplyMethod::Flux, from, to);
+        (old.action, new.action)
+    };
+    let old = from_source("pxc", None);
+    let new = from_source("new", None);
+    let kept = actions(&from_source("pxc", Some("new")), &new);
+    assert_eq!(kept, (Action::Unchanged, Action::Change));
+    assert_eq!(actions(&old, &from_source("new", Some("pxc"))), (Action::Delete, Action::Create));
+    // With different sources, the dependency may be ready at an older revision.
+    let mut elsewhere = from_source("new", Some("pxc"));
+    elsewhere["spec"]["sourceRef"]["name"] = "other".into();
+    assert_eq!(actions(&old, &elsewhere), (Action::CannotTell, Action::CannotTell));
+}
+
+#[test]
+fn move_between_flux_and_argo_cd_deletes_the_object() {
+    let flux = owner(ApplyMethod::Flux, "pxc");
+    let argo = owner(ApplyMethod::ArgoCd, "new");
+    let (old, new) = preview_move(ApplyMethod::Flux, &flux, &argo);
+    assert_eq!((old.action, new.action), (Action::Delete, Action::CannotTell));
+    assert_eq!(new.trouble.unwrap().reason, Reason::Undecided);
+    let mut healing = argo;
+    healing["spec"]["syncPolicy"]["automated"]["selfHeal"] = true.into();
+    let (old, new) = preview_move(ApplyMethod::Flux, &flux, &healing);
+    assert_eq!((old.action, new.action), (Action::Delete, Action::Create));
+    let (old, new) =
+        preview_move(ApplyMethod::ArgoCd, &owner(ApplyMethod::ArgoCd, "pxc"), &owner(ApplyMethod::Flux, "new"));
+    assert_eq!((old.action, new.action), (Action::Delete, Action::Create));
+}
+
+#[test]
+fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
+    let before = cluster(3, &json!({}));
+    let after = cluster(4, &json!({}));
+    for method in METHODS {
+        let same = owner(method, "pxc");
+        let live = live(&[applied(&before, method)], same.clone());
+        let objects = |value: &Value| vec![Object::new(value.clone())];
+        let path = |path: &str| RepoPath::parse(path).unwrap();
+        for (old_stays, new_existed) in [(true, false), (false, true)] {
+            let old = Deployed {
+                path: path("pxc"),
+                before: objects(&before),
+                after: vec![],
+                in_base: true,
+                in_head: old_stays,
+            };
+            let new = Deployed {
+                path: path("new"),
+                before: vec![],
+                after: objects(&after),
+                in_base: new_existed,
+                in_head: true,
+            };
+            let controller_for = |root_change: &Deployed| -> RootController {
+                controller(std::slice::from_ref(&same), &live, root_change, None)
+            };
+            let old_controller = controller_for(&old);
+            let new_controller = controller_for(&new);
+            let options = options();
+            let both = [(&old, &old_controller), (&new, &new_controller)];
+            let shared = Shared::of(&both, &live, &options);
+            let preview_root = |root_change, controller| {
+                preview_among(root_change, controller, &live, &options, &shared).objects.remove(0)
+            };
+            let old = preview_root(&old, &old_controller);
+            let new = preview_root(&new, &new_controller);
+            assert_eq!((old.action, new.action), (Action::CannotTell, Action::CannotTell), "{method:?}");
+            assert!(
+                !reports_deletion(&old) && move_message(&old).contains("which comes first is not known"),
+                "{}",
+                move_message(&old)
+            );
+        }
+    }
+}
+
+#[test]
+fn roots_of_two_clusters_hand_nothing_over() {
+    let method = ApplyMethod::Flux;
+    let same = owner(method, "pxc");
+    let other = owner(method, "new");
+    let before = cluster(3, &json!({}));
+    let after = cluster(4, &json!({}));
+    let live = live(&[applied(&before, method)], same.clone());
+    let [old, new] = [("pxc", &before), ("new", &after)].map(|(path, value)| {
+        let objects = |is_there: bool| if is_there { vec![Object::new(value.clone())] } else { Vec::new() };
+        let path = RepoPath::parse(path).unwrap();
+        let is_old = path.as_str() == "pxc";
+        Deployed { path, before: objects(is_old), after: objects(!is_old), in_base: true, in_head: true }
+    });
+    let actions = |kube_config: Value, in_git: bool| {
+        let controller_for = |root_change: &Deployed, git: &Value| {
+            let controller = controller(std::slice::from_ref(&same), &live, root_change, None);
+            if in_git { controller.in_git(Some(git), Some(git)) } else { controller }
+        };
+        let old_controller = controller_for(&old, &same);
+        let mut new_controller = controller_for(&new, &other);
+        if !kube_config.is_null() {
+            new_controller.target = DeployTarget::of(&kube_config);
+        }
+        let options = options();
+        let both = [(&old, &old_controller), (&new, &new_controller)];
+        let shared = Shared::of(&both, &live, &options);
+        let preview = preview_among(&old, &old_controller, &live, &options, &shared);
+        (preview.objects[0].action, preview.objects[0].findings.iter().any(|finding| finding.id == "moves-root"))
+    };
+    // Nothing shows that the clusters differ, so this may be a move.
+    assert_eq!(actions(Value::Null, false), (Action::CannotTell, true));
+    // Two owners with the same name and different folders in one commit must be on different clusters.
+    assert_eq!(actions(Value::Null, true), (Action::Delete, false));
+    let mut remote = same.clone();
+    remote["spec"]["kubeConfig"] = json!({"secretRef": {"name": "b"}});
+    assert_eq!(actions(remote, false), (Action::Delete, false));
+}

@@ -1,0 +1,103 @@
+//! The input and result of predicting one apply, and the steps that Flux and Argo CD have in common.
+
+use serde_json::Value;
+
+use crate::model::finding::Finding;
+use crate::model::object::ObjectId;
+use crate::preview::api_server::managed_fields::FieldSet;
+use crate::preview::api_server::server_side_apply::{FieldOwnership, apply};
+use crate::preview::api_server::{builtin, nulls};
+use crate::preview::controller::RootController;
+use crate::preview::diff::differences;
+use crate::preview::diff::normalize::comparable;
+use crate::preview::identity::is_built_in;
+use crate::preview::schema::Schema;
+use crate::preview::{Change, Unsure, argocd, flux};
+
+/// An object that exists both in the cluster and in Git, with everything needed to predict its apply.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct ApplyInput<'a> {
+    pub(crate) id: &'a ObjectId,
+    /// The manifest that the controller sent for the base commit.
+    pub(crate) before: Option<&'a Value>,
+    /// The manifest that the controller will send for the head commit.
+    pub(crate) sent: &'a Value,
+    pub(crate) live: &'a Value,
+    pub(crate) schema: &'a Schema,
+    pub(crate) controller: &'a RootController,
+}
+
+/// The predicted result of an apply.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct Prediction {
+    /// The object after the apply.
+    pub(crate) value: Value,
+    /// The expected response to a server-side dry run, which takes over no field managers and so can differ from `value`.
+    /// `None` if a dry run is not comparable with the controller's request.
+    pub(crate) dry_run: Option<Value>,
+    /// Fields whose outcome is unknown.
+    pub(crate) unsure: Vec<Unsure>,
+    /// Fields that become null, which the API server refuses.
+    pub(crate) nulls: Vec<String>,
+    /// Why the controller skips the object or some of its fields.
+    pub(crate) skip_reason: Option<String>,
+    pub(crate) findings: Vec<Finding>,
+}
+
+impl Prediction {
+    /// Predicts that the controller skips the object.
+    pub(crate) fn skipped(live: &Value, why: impl Into<String>) -> Self {
+        Self { value: live.clone(), skip_reason: Some(why.into()), ..Self::default() }
+    }
+
+    /// Completes the results of a simulated apply and dry run with the API server's defaults.
+    // RENAME: with_defaults
+    pub(crate) fn of(input: &ApplyInput<'_>, value: Value, dry_run: Value) -> Self {
+        let nulls = if is_built_in(input.id) { Vec::new() } else { nulls::refused(&value, &input.schema.root) };
+        let add_defaults = |mut value: Value| {
+            builtin::defaulted(input.id, input.schema, &mut value);
+            value
+        };
+        Self { value: add_defaults(value), dry_run: Some(add_defaults(dry_run)), nulls, ..Self::default() }
+    }
+}
+
+/// Predicts the object after its controller has applied it.
+pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
+    if input.controller.method.is_flux() { flux::predict(input) } else { argocd::predict(input) }
+}
+
+/// Predicts an apply without `managedFields`, assuming that the controller owns the fields of the base commit.
+// RENAME: predict_without_managers
+pub(crate) fn without_managers(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
+    let owned = input.before.map(|before| FieldSet::of(before, &input.schema.root)).unwrap_or_default();
+    let value = server_side(input, sent, &FieldOwnership { controller: owned, others: FieldSet::default() });
+    Prediction { unsure: fields_with_unknown_owner(input), ..Prediction::of(input, value.clone(), value) }
+}
+
+// RENAME: simulate_server_side_apply
+pub(crate) fn server_side(input: &ApplyInput<'_>, sent: &Value, ownership: &FieldOwnership) -> Value {
+    apply(input.live, sent, ownership, &input.schema.root)
+}
+
+/// Returns the live fields that come from neither commit and are not defaults.
+/// Whether an apply keeps them depends on their owner.
+fn fields_with_unknown_owner(input: &ApplyInput<'_>) -> Vec<Unsure> {
+    let live = comparable(input.live);
+    let live_fields_missing_from = |manifest: &Value| {
+        let mut manifest = manifest.clone();
+        input.schema.defaulted(&mut manifest);
+        let changes = differences(&comparable(&manifest), &live, &input.schema.root);
+        changes.into_iter().filter(|change| change.before.is_none()).collect::<Vec<_>>()
+    };
+    let missing_from_base = input.before.map(live_fields_missing_from);
+    let is_missing_from_base = |change: &Change| {
+        missing_from_base.as_ref().is_none_or(|missing| missing.iter().any(|field| field.pointer == change.pointer))
+    };
+    let why = "the live object was read without `metadata.managedFields`, so the owner of this field is not known";
+    live_fields_missing_from(input.sent)
+        .into_iter()
+        .filter(is_missing_from_base)
+        .map(|change| change.unsure(why))
+        .collect()
+}

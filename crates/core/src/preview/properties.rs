@@ -1,0 +1,322 @@
+//! Property tests of the preview's guarantees: no change gives an empty preview, unread objects are never reported as
+//! unchanged, and no secret appears in the result.
+
+use std::collections::BTreeMap;
+
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::api_server::client_side_apply;
+use super::controller::{controller, desired};
+use super::diff::normalize;
+use super::fixtures::{METHODS, applied, differs, fields, kustomization, live, options, owner, previewed, root};
+use super::object::prediction;
+use super::{Action, ApplyMethod, Options, RootController, RootPreview, SecretReading, diff, preview, schema};
+use crate::model::live::{Absence, Live, Reading, Reason, Trouble};
+use crate::model::object::{Object, ObjectId};
+
+/// Generates nested values. Maps draw from few keys, so that two values often overlap.
+fn any_value() -> impl Strategy<Value = Value> {
+    let leaf = prop_oneof![
+        any::<bool>().prop_map(Value::from),
+        (0_i64..9).prop_map(Value::from),
+        "[a-c]{1,2}".prop_map(Value::from),
+        prop::collection::vec((0_i64..4).prop_map(Value::from), 0..3).prop_map(Value::from),
+    ];
+    leaf.prop_recursive(3, 20, 4, |inner| {
+        // Maps are never empty: an emptied map becomes null on the first apply and empty on the second.
+        prop::collection::btree_map("[a-d]", inner, 1..4).prop_map(|map| Value::Object(map.into_iter().collect()))
+    })
+}
+
+pub(crate) fn any_spec() -> impl Strategy<Value = Value> {
+    prop::collection::btree_map("[a-d]", any_value(), 1..4).prop_map(|map| Value::Object(map.into_iter().collect()))
+}
+
+/// Returns an object of a kind that has no schema.
+pub(crate) fn thing(spec: &Value) -> Value {
+    json!({"apiVersion": "example.org/v1", "kind": "Thing", "metadata": {"name": "x", "namespace": "pxc"}, "spec": spec})
+}
+
+/// Merges `spec` into a live object, and records `manager` as the owner of those fields.
+// RENAME: with_spec_edit
+pub(crate) fn touched(mut live: Value, manager: &str, operation: &str, spec: &Value) -> Value {
+    let before = live.clone();
+    live = client_side_apply::three_way(&Value::Null, &json!({"spec": spec}), &live, None);
+    let fields = fields(&json!({"spec": spec}));
+    let entry = json!({"manager": manager, "operation": operation, "time": "2026-11-20T08:00:00Z", "fieldsV1": fields});
+    live["metadata"]["managedFields"].as_array_mut().unwrap().push(entry);
+    assert!(live != before);
+    live
+}
+
+/// Generates the name and operation of a field manager.
+pub(crate) fn any_manager() -> impl Strategy<Value = (&'static str, &'static str)> {
+    prop_oneof![
+        Just(("kubectl-edit", "Update")),
+        Just(("kubectl", "Apply")),
+        Just(("my-operator", "Update")),
+        Just(("ops", "Apply")),
+        Just(("kubectl-client-side-apply", "Update")),
+    ]
+}
+
+/// Predicts the object after the controller has applied `manifest`.
+fn predict_apply(controller: &RootController, manifest: &Value, live: &Value) -> Value {
+    let id = Object::new(manifest.clone()).id;
+    let schema = schema::Schema::unknown();
+    let sent = desired::sent(manifest, &id, controller, Some(live)).value;
+    let input = prediction::ApplyInput { id: &id, before: Some(&sent), sent: &sent, live, schema: &schema, controller };
+    prediction::predict(&input).value
+}
+
+/// Updates `managedFields` and the last-applied annotation as a real apply would. Flux also replaces kubectl's entries.
+fn record_apply(method: ApplyMethod, manifest: &Value, mut after: Value) -> Value {
+    let fresh = applied(manifest, method);
+    let is_replaced = |entry: &Value| {
+        let name = entry["manager"].as_str().unwrap_or_default();
+        name == fresh["metadata"]["managedFields"][0]["manager"] || (method.is_flux() && name.starts_with("kubectl"))
+    };
+    let entries = after["metadata"]["managedFields"].as_array().cloned().unwrap_or_default();
+    let mut remaining: Vec<Value> = entries.into_iter().filter(|entry| !is_replaced(entry)).collect();
+    remaining.push(fresh["metadata"]["managedFields"][0].clone());
+    after["metadata"]["managedFields"] = remaining.into();
+    if method == ApplyMethod::ArgoCd {
+        after["metadata"]["annotations"][normalize::LAST_APPLIED] =
+            fresh["metadata"]["annotations"][normalize::LAST_APPLIED].clone();
+    }
+    after
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(64))]
+
+    #[test]
+    fn unchanged_manifest_gives_an_empty_preview(spec in any_spec()) {
+        let manifest = thing(&spec);
+        for method in METHODS {
+            let live = live(&[applied(&manifest, method)], owner(method));
+            let preview = previewed(&root(&[&manifest], &[&manifest]), &live, method, &options());
+            let object = &preview.objects[0];
+            prop_assert_eq!((object.action, object.trouble.clone()), (Action::Unchanged, None));
+            prop_assert!(!differs(&preview), "{:?}", object);
+            prop_assert_eq!(&object.findings, &[]);
+        }
+    }
+
+    #[test]
+    fn a_second_apply_changes_nothing(
+        before in any_spec(), after in any_spec(), (manager, operation) in any_manager(), manual in any_spec(),
+    ) {
+        let before = thing(&before);
+        let after = thing(&after);
+        for method in METHODS {
+            let mut object = applied(&before, method);
+            if object["spec"] != manual {
+                let changed = touched(object.clone(), manager, operation, &manual);
+                object = if changed["spec"] == object["spec"] { object } else { changed };
+            }
+            let reading = live(&[object.clone()], owner(method));
+            let root_change = root(&[&before], &[&after]);
+            let controller = controller(&[owner(method)], &reading, &root_change, None);
+            let once = record_apply(method, &after, predict_apply(&controller, &after, &object));
+            let twice = predict_apply(&controller, &after, &once);
+            let schema = schema::Schema::unknown();
+            let changes = diff::differences(&normalize::comparable(&once), &normalize::comparable(&twice), &schema.root);
+            prop_assert_eq!(changes, vec![], "{:?}", method);
+        }
+    }
+
+    #[test]
+    fn intended_changes_take_effect_on_an_untouched_object(before in any_spec(), after in any_spec()) {
+        let before = thing(&before);
+        let after = thing(&after);
+        for method in METHODS {
+            let live = live(&[applied(&before, method)], owner(method));
+            let preview = previewed(&root(&[&before], &[&after]), &live, method, &options());
+            let object = &preview.objects[0];
+            prop_assert_eq!(object.intended.is_empty(), object.effective.is_empty(), "{:?} {:?}", method, object);
+            prop_assert_eq!(&object.findings, &[], "{:?}", method);
+        }
+    }
+
+    #[test]
+    fn unread_object_is_never_reported_as_unchanged(before in any_spec(), after in any_spec(), reason in 0_usize..8) {
+        let reasons = [
+            Reason::Forbidden, Reason::Unauthorized, Reason::Conflict, Reason::Rejected, Reason::Unreachable,
+            Reason::TimedOut, Reason::CannotTell, Reason::NotAsked,
+        ];
+        let before = thing(&before);
+        let after = thing(&after);
+        let id = Object::new(before.clone()).id;
+        for method in METHODS {
+            let unread = Reading::Unread(Trouble::new(reasons[reason], "no"));
+            for root_change in [root(&[&before], &[&after]), root(&[&before], &[]), root(&[], &[&after])] {
+                let mut live = live(&[], owner(method));
+                live.objects.insert(id.clone(), unread.clone());
+                let preview = previewed(&root_change, &live, method, &options());
+                let object = &preview.objects[0];
+                prop_assert_eq!(object.action, Action::CannotTell);
+                prop_assert_eq!(object.trouble.as_ref().map(|error| error.reason), Some(reasons[reason]));
+                prop_assert_eq!(preview.has_failure(), reasons[reason].is_failure());
+            }
+        }
+    }
+
+    #[test]
+    fn settings_that_were_not_read_are_never_taken_for_the_live_ones(
+        before in any_spec(), after in any_spec(), reason in 0_usize..4, is_failed in any::<bool>(),
+    ) {
+        let reasons = [Reason::Forbidden, Reason::Unreachable, Reason::TimedOut, Reason::CannotTell];
+        let reason = if is_failed { reasons[reason] } else { Reason::NotAsked };
+        let before = thing(&before);
+        let after = thing(&after);
+        for method in METHODS {
+            let mut live = live(&[applied(&before, method)], owner(method));
+            let unread = || Reading::Unread(Trouble::new(reason, "no answer"));
+            live.objects.insert(Object::new(owner(method)).id, unread());
+            live.objects.insert(argocd_cm(), unread());
+            let kept = previewed(&root(&[&before], &[&after]), &live, method, &options());
+            let removed = previewed(&root(&[&before], &[]), &live, method, &options());
+            for preview in [&kept, &removed] {
+                prop_assert_eq!(preview.trouble.as_ref().map(|error| error.reason), Some(reason));
+                prop_assert_eq!(preview.has_failure(), is_failed);
+                prop_assert!(preview.findings.iter().any(|finding| finding.id == "owner-not-read"));
+            }
+            prop_assert_eq!(removed.objects[0].action, Action::CannotTell);
+            prop_assert!(kept.objects[0].action != Action::CannotTell);
+            // The tracking method is inferred from a live object. Without one, it has to be assumed.
+            live.objects.insert(Object::new(before.clone()).id, Reading::Absent(Absence::Object));
+            let created = previewed(&root(&[], &[&after]), &live, method, &options());
+            let is_assumed = |preview: &RootPreview| preview.findings.iter().any(|finding| finding.id == "tracking-assumed");
+            prop_assert_eq!((is_assumed(&kept), is_assumed(&created)), (false, !method.is_flux()));
+        }
+    }
+
+    #[test]
+    fn preview_contains_no_secret(old in "[ -~]{8,16}", new in "[ -~]{8,16}", manual in "[ -~]{8,16}", mode in 0_usize..3) {
+        let secrets = [old.trim().to_owned(), new.trim().to_owned(), manual.trim().to_owned()];
+        prop_assume!(secrets.iter().all(|secret| secret.len() >= 8));
+        let modes = [SecretReading::NotRead, SecretReading::Metadata, SecretReading::KeyedDigest(vec![7; 32])];
+        let options = Options { secrets: modes[mode].clone(), ..options() };
+        let objects = |secret: &str| secret_objects(secret);
+        for method in METHODS {
+            let before = objects(&secrets[0]);
+            let after = objects(&secrets[1]);
+            let mut reading = Live::default();
+            for (base, manual) in before.iter().zip(objects(&secrets[2])) {
+                let mut live = applied(base, method);
+                live["spec"] = manual["spec"].clone();
+                live["data"] = manual["data"].clone();
+                reading.objects.insert(Object::new(live.clone()).id, Reading::Found(live));
+            }
+            let root_change = root(&before.iter().collect::<Vec<_>>(), &after.iter().collect::<Vec<_>>());
+            // An error from a webhook can quote a secret that it received earlier.
+            let read_error = Trouble::new(Reason::CannotTell, format!("a webhook said `{}`", secrets[2])).hint(secrets[2].clone());
+            let outputs = [Reading::Found(owner(method)), Reading::Unread(read_error)].map(|owner_reading| {
+                reading.objects.insert(Object::new(owner(method)).id, owner_reading);
+                let preview = previewed(&root_change, &reading, method, &options);
+                format!("{preview:?} {}", serde_json::to_string(&preview).unwrap())
+            });
+            for (secret, output) in secrets.iter().flat_map(|secret| outputs.iter().map(move |output| (secret, output))) {
+                for form in encodings(secret) {
+                    prop_assert!(!output.contains(&form), "{form} in {output}");
+                }
+            }
+        }
+    }
+}
+
+fn argocd_cm() -> ObjectId {
+    Object::new(
+        json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "argocd-cm", "namespace": "argocd"}}),
+    )
+    .id
+}
+
+#[test]
+fn distinguishes_an_absent_owner_from_an_unread_one() {
+    let manifest = thing(&json!({"a": 1}));
+    let outcome_with = |reading: Option<Reading>| {
+        let mut live = live(&[applied(&manifest, ApplyMethod::Flux)], kustomization());
+        live.objects.remove(&Object::new(kustomization()).id);
+        live.objects.extend(reading.map(|reading| (Object::new(kustomization()).id, reading)));
+        let preview = previewed(&root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &options());
+        (preview.has_failure(), preview.findings.iter().map(|finding| finding.fact.clone()).collect::<Vec<_>>())
+    };
+    let git = "assuming its settings from Git, the live ones may differ";
+    let forbidden = Reading::Unread(Trouble::new(Reason::Forbidden, "no right"));
+    let id = "`Kustomization flux-system/pxc`";
+    assert_eq!(outcome_with(Some(forbidden)), (true, vec![format!("{id} was not read (no right): {git}")]));
+    assert_eq!(outcome_with(None), (false, vec![format!("{id} was not read (not requested): {git}")]));
+    let absent = format!("{id} is not in the cluster: assuming its settings from Git");
+    assert_eq!(outcome_with(Some(Reading::Absent(Absence::Object))), (false, vec![absent]));
+}
+
+/// Returns objects that contain `secret` as Secret data, in a template and in an environment variable.
+fn secret_objects(secret: &str) -> Vec<Value> {
+    let manifest = |kind: &str, version: &str| json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x", "namespace": "pxc"}});
+    let with = |mut value: Value, parts: BTreeMap<&str, Value>| {
+        for (key, part) in parts {
+            value[key] = part;
+        }
+        value
+    };
+    let data = json!({"key": normalize::encoded(secret.as_bytes())});
+    let template = json!({"target": {"template": {"data": {"key": secret}}}});
+    let env =
+        json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret}], "note": format!("uses {secret} here")});
+    vec![
+        with(manifest("Secret", "v1"), [("data", data), ("stringData", json!({"other": secret}))].into()),
+        with(manifest("ExternalSecret", "external-secrets.io/v1"), [("spec", template)].into()),
+        with(manifest("Thing", "example.org/v1"), [("spec", env)].into()),
+    ]
+}
+
+fn encodings(secret: &str) -> Vec<String> {
+    vec![secret.to_owned(), normalize::encoded(secret.as_bytes()), crate::model::percent::segment(secret)]
+}
+
+#[test]
+fn secret_that_is_a_common_word_does_not_garble_messages() {
+    let secret = |word: &str| {
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "x", "namespace": "pxc"},
+            "stringData": {"key": word}})
+    };
+    let before = thing(&json!({"a": {"happen": "manual"}}));
+    let after = thing(&json!({"a": {"happen": "change"}}));
+    let mut owner = kustomization();
+    owner["spec"]["ignore"] = json!([{"paths": ["/spec/a/happen"]}]);
+    let mut reading = live(&[applied(&before, ApplyMethod::Flux)], owner.clone());
+    let id = Object::new(secret("x")).id;
+    reading.objects.insert(id, Reading::Unread(Trouble::new(Reason::NotAsked, "no")));
+    let words = ["happen", "manual", "change", "intended", "leaves"].map(secret);
+    for word in &words {
+        let root_change = root(&[&before, word], &[&after, word]);
+        let controller = controller(&[owner.clone()], &reading, &root_change, None);
+        let preview = preview(&root_change, &controller, &reading, &options());
+        let message = &preview.objects[0].findings[0].fact;
+        assert!(message.contains("` will not change: "), "{message}");
+        let value = word["stringData"]["key"].as_str().unwrap();
+        assert!(!format!("{:?}", preview.objects[0].intended).contains(&format!("\"{value}\"")), "{preview:?}");
+    }
+}
+
+#[test]
+fn a_changed_secret_shows_as_changed() {
+    let before = &secret_objects("open sesame one")[0];
+    let after = &secret_objects("open sesame two")[0];
+    let live = live(&[applied(before, ApplyMethod::Flux)], kustomization());
+    let digest = Options { secrets: SecretReading::KeyedDigest(vec![7; 32]), ..options() };
+    let preview = previewed(&root(&[before], &[after]), &live, ApplyMethod::Flux, &digest);
+    let object = &preview.objects[0];
+    assert_eq!(object.action, Action::Change);
+    assert_eq!(object.effective.len(), 2);
+    assert!(object.effective.iter().all(|change| change.before.is_some() && change.before != change.after));
+    let preview = previewed(&root(&[before], &[after]), &live, ApplyMethod::Flux, &options());
+    let object = &preview.objects[0];
+    assert_eq!((object.action, object.effective.len()), (Action::CannotTell, 0));
+    let values: Vec<_> =
+        object.intended.iter().map(|finding| (finding.before.clone(), finding.after.clone())).collect();
+    assert_eq!(values, vec![(Some(json!("*** (before)")), Some(json!("*** (after)"))); 2]);
+}

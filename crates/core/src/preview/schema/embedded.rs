@@ -1,0 +1,53 @@
+//! OpenAPI documents embedded in leeward, for use when the cluster's own were not read.
+//!
+//! They cover common Kubernetes kinds and the Percona operator's. `tables/SOURCE.md` explains how they are generated.
+
+use std::sync::LazyLock;
+
+use serde_json::Value;
+
+use super::node::Node;
+use super::openapi;
+use crate::model::object::{ObjectId, PXC_GROUP};
+
+/// The kinds of Kubernetes.
+static KUBERNETES: LazyLock<Value> = LazyLock::new(|| parse(include_str!("tables/kubernetes-1.34.json")));
+/// The operator's kinds by the operator's minor version.
+static OPERATORS: [(&str, LazyLock<Value>); 9] = [
+    ("1.12", LazyLock::new(|| parse(include_str!("tables/pxc-1.12.0.json")))),
+    ("1.13", LazyLock::new(|| parse(include_str!("tables/pxc-1.13.0.json")))),
+    ("1.14", LazyLock::new(|| parse(include_str!("tables/pxc-1.14.1.json")))),
+    ("1.15", LazyLock::new(|| parse(include_str!("tables/pxc-1.15.1.json")))),
+    ("1.16", LazyLock::new(|| parse(include_str!("tables/pxc-1.16.1.json")))),
+    ("1.17", LazyLock::new(|| parse(include_str!("tables/pxc-1.17.0.json")))),
+    ("1.18", LazyLock::new(|| parse(include_str!("tables/pxc-1.18.0.json")))),
+    ("1.19", LazyLock::new(|| parse(include_str!("tables/pxc-1.19.0.json")))),
+    ("1.20", LazyLock::new(|| parse(include_str!("tables/pxc-1.20.0.json")))),
+];
+/// The metadata that every object has.
+pub(super) static METADATA: LazyLock<Node> = LazyLock::new(|| {
+    let namespace = ObjectId::within(("", "v1", "Namespace"), ("", ""));
+    let root = openapi::of_document(&KUBERNETES, &namespace);
+    root.and_then(|root| root.child("metadata").cloned()).unwrap_or_else(Node::anything)
+});
+
+fn parse(text: &str) -> Value {
+    serde_json::from_str(text).expect("the documents are JSON")
+}
+
+/// Returns the schema of an object's kind and the title of its document, such as `operator 1.20.0`.
+// RENAME: find_schema
+pub(super) fn embedded(id: &ObjectId, operator: Option<&str>) -> Option<(Node, &'static str)> {
+    let is_operator_kind = id.group == PXC_GROUP;
+    let document = if is_operator_kind { operator_document(operator?)? } else { &*KUBERNETES };
+    let root = openapi::of_document(document, id)?;
+    let root = if is_operator_kind { openapi::with_metadata(root) } else { root };
+    Some((root, document["info"]["title"].as_str().unwrap_or_default()))
+}
+
+/// Returns the document for an operator version. All patch releases of a minor version share one.
+fn operator_document(version: &str) -> Option<&'static Value> {
+    let mut parts = version.trim_start_matches('v').split('.');
+    let minor = format!("{}.{}", parts.next()?, parts.next()?);
+    OPERATORS.iter().find(|(known, _)| *known == minor).map(|(_, document)| &**document)
+}

@@ -1,0 +1,62 @@
+//! Semantic equality of values under a schema.
+//!
+//! Both values are normalized and then compared, which makes this an equivalence relation.
+
+use serde_json::{Map, Value};
+
+use crate::model::quantity;
+
+use super::node::{Form, Node};
+
+impl Node {
+    /// Returns whether two values mean the same to the API server.
+    ///
+    /// Quantities are compared numerically (`1Gi` equals `1024Mi`), `1` equals `1.0`, and a null field equals a missing one
+    /// unless it is nullable. List order matters, even in sets. Except in a quantity, `"80"` differs from `80`.
+    // RENAME: are_equivalent
+    pub fn same(&self, first: &Value, second: &Value) -> bool {
+        first == second || normalize(first, Some(self)) == normalize(second, Some(self))
+    }
+
+    fn counts_as_missing(&self, value: &Value) -> bool {
+        value.is_null() && !self.nullable
+    }
+}
+
+/// Returns the normal form of a value. `node` is `None` for an undeclared field.
+fn normalize(value: &Value, node: Option<&Node>) -> Value {
+    let form = node.map_or(Form::Any, |node| node.shape.form);
+    match value {
+        Value::String(text) if form == Form::Quantity => normalize_quantity(text),
+        Value::Number(number) if form == Form::Quantity => normalize_quantity(&number.to_string()),
+        Value::Number(number) => as_integer(number).map_or_else(|| value.clone(), Value::from),
+        Value::Array(list) => list.iter().map(|value| normalize(value, node.and_then(Node::item))).collect(),
+        Value::Object(map) => Value::Object(normalize_map(map, node)),
+        _ => value.clone(),
+    }
+}
+
+/// Normalizes each field, and drops those that count as missing.
+fn normalize_map(map: &Map<String, Value>, node: Option<&Node>) -> Map<String, Value> {
+    let counts_as_missing = |field: Option<&Node>, value: &Value| match field {
+        Some(field) => field.counts_as_missing(value),
+        None => value.is_null(),
+    };
+    let normalize_field = |(name, value): (&String, &Value)| {
+        let field = node.and_then(|node| node.child(name));
+        let value = normalize(value, field);
+        (!counts_as_missing(field, &value)).then(|| (name.clone(), value))
+    };
+    map.iter().filter_map(normalize_field).collect()
+}
+
+/// Converts a quantity to nano units. An invalid quantity is returned unchanged.
+fn normalize_quantity(text: &str) -> Value {
+    quantity::nanos(text).map_or_else(|| text.into(), |nanos| format!("{nanos}n").into())
+}
+
+fn as_integer(number: &serde_json::Number) -> Option<i64> {
+    #[expect(clippy::cast_possible_truncation, reason = "the value has no fraction and lies inside 2^53")]
+    let from_float = |float: f64| (float.fract() == 0.0 && float.abs() < 9e15).then_some(float as i64);
+    number.as_i64().or_else(|| number.as_f64().filter(|_| number.is_f64()).and_then(from_float))
+}
