@@ -1,30 +1,30 @@
-//! What can be wrong: on which side of the line between storage and database it lies, how sure that is, what it calls for, and
-//! how people are told.
-//! The names are a contract: programs read them as `.cause`, and Git keeps them in `incident.yaml`.
+//! The causes of backup failures, each with its description and remedy.
+//!
+//! The names of the causes are stable: they appear as `.cause` in JSON output and are stored in `incident.yaml`.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model::incident::Action;
 
-/// On which side a cause lies.
+/// The part of the system that a cause belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Side {
-    /// The storage, or the way to it.
+    /// The storage or the network path to it.
     Storage,
-    /// What the cluster gives a backup: volumes, Secrets, objects.
+    /// The Kubernetes resources that a backup needs, such as volumes and Secrets.
     Cluster,
     /// The database.
     Database,
-    /// Nothing is wrong, or nobody can tell.
+    /// Nothing is wrong, or the cause is unknown.
     None,
 }
 
-/// Makes the causes from a table. Each has its side, what it calls for, the end of a sentence about the storage, and advice.
+/// Defines `Cause` and its accessors from rows of the form `Name: side, remedy, description, advice;`.
 macro_rules! causes {
     ($($(#[$($doc:tt)*])* $name:ident: $side:ident, $remedy:ident, $claim:literal, $advice:literal;)*) => {
-        /// What is wrong.
+        /// The reason why backups fail.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
         pub enum Cause {
             $($(#[$($doc)*])* $name,)*
@@ -39,17 +39,17 @@ macro_rules! causes {
                 match self { $(Self::$name => stringify!($name)),* }
             }
 
-            /// Returns on which side the cause lies.
+            /// Returns the part of the system that the cause belongs to.
             pub fn side(self) -> Side {
                 match self { $(Self::$name => Side::$side),* }
             }
 
-            /// Returns what the cause calls for: a wrong key must not end in a failover, a full disk not in a rotation.
+            /// Returns the kind of fix that the cause needs.
             pub fn remedy(self) -> Remedy {
                 match self { $(Self::$name => Remedy::$remedy),* }
             }
 
-            /// Returns the cause as the end of a sentence about the storage, or as one of its own.
+            /// Describes the problem in one lower-case sentence.
             pub fn claim(self) -> &'static str {
                 match self { $(Self::$name => $claim),* }
             }
@@ -66,10 +66,10 @@ causes! {
     /// Nothing answers at the endpoint.
     EndpointUnreachable: Storage, Failover, "the storage does not answer",
         "move the backups to another storage, or wait if this one will be back soon";
-    /// The endpoint's name has no address.
+    /// The host name of the endpoint does not resolve.
     DnsFailure: Storage, Failover, "the host name of the storage does not resolve",
         "correct the name if it is wrong; move the backups if the site is down";
-    /// The certificate is signed by nobody that the client knows.
+    /// The certificate is signed by a CA that the client does not trust.
     TlsUnknownCa: Storage, FixWiring, "the storage's certificate is signed by an unknown CA",
         "add the CA to the storage's `s3.caBundle` (operator 1.19 and newer), or use a certificate of a known CA";
     /// The certificate has expired.
@@ -85,10 +85,10 @@ causes! {
     AccessKeyUnknown: Storage, Rotate, "the access key is unknown to the storage, or disabled",
         "make a new key with `leeward key --credentials FILE`; until its Secret has one that works, old backups can be \
          neither restored nor deleted";
-    /// The secret key is not the one of the access key.
+    /// The secret key does not match the access key.
     SecretKeyWrong: Storage, Rotate, "the secret key does not match the access key",
         "use the secret key that belongs to the access key; you need no other storage";
-    /// The key is good, a policy denies what it is used for.
+    /// The key is valid, but a policy denies the request.
     AccessDenied: Storage, FixPolicy, "the key is valid, but its policy does not allow what backups need",
         "allow list, get, put, delete and multipart uploads on the bucket and prefix; a new key alone does not help";
     /// The session token has expired.
@@ -121,19 +121,19 @@ causes! {
     /// The volume that a backup is written to is full.
     BufferFull: Cluster, FreeSpace, "the volume that the backup is written to is full",
         "enlarge the volume or keep fewer backups on it; the S3 storage is not the cause";
-    /// A pod or its volume cannot be placed.
+    /// A pod or its volume cannot be scheduled.
     VolumeUnschedulable: Cluster, FixWiring, "the backup's pod or volume cannot be scheduled",
         "correct the StorageClass, quota, node selector or resources that the event names";
     /// A Secret is missing, or lacks keys.
     SecretMissing: Cluster, FixWiring, "a Secret is missing or lacks the keys that backups need",
         "create the Secret that the storage's `credentialsSecret` names, with `AWS_ACCESS_KEY_ID` and `AWS_SECRET_ACCESS_KEY`";
-    /// Objects in the cluster do not fit together.
+    /// Kubernetes objects are misconfigured.
     ClusterWiring: Cluster, FixWiring, "the configuration in the cluster is wrong",
         "correct in Git what the message names";
-    /// The server does not speak S3 as the backup's tools do.
+    /// The server's S3 implementation is incompatible with the backup tools.
     S3Dialect: Storage, FixWiring, "the storage does not support S3 requests as the backup tools send them",
         "change the setting or the client or server version that makes this request fail; the storage is up";
-    /// The database could not give a backup; the storage is not at fault.
+    /// The database could not produce a backup. The storage is not at fault.
     DatabaseSide: Database, LookAtDatabase, "the database failed to produce a backup; nothing points to the storage",
         "repair the database cluster first: another storage does not help";
     /// Backups succeed.
@@ -145,51 +145,51 @@ causes! {
 }
 
 impl Cause {
-    /// Returns whether whoever reached the storage did not have the trouble.
-    pub(super) fn is_of_the_way(self) -> bool {
+    /// Returns whether the client failed to connect (DNS, TCP or TLS).
+    pub(super) fn is_connection_failure(self) -> bool {
         use Cause::{DnsFailure, EndpointUnreachable, TlsExpired, TlsNameMismatch, TlsPlainHttp, TlsUnknownCa};
         matches!(self, EndpointUnreachable | DnsFailure | TlsUnknownCa | TlsExpired | TlsNameMismatch | TlsPlainHttp)
     }
 
-    /// Returns whether another key may not have the trouble.
-    pub(super) fn is_of_keys(self) -> bool {
+    /// Returns whether the failure depends on the key, so that another key might work.
+    pub(super) fn is_credential_failure(self) -> bool {
         matches!(self, Self::AccessKeyUnknown | Self::SecretKeyWrong | Self::TokenExpired | Self::AccessDenied)
     }
 
-    /// Returns whether a server of S3 answered so.
-    pub(super) fn is_answer(self) -> bool {
-        self.side() == Side::Storage && !self.is_of_the_way()
+    /// Returns whether the cause is an error response from an S3 server.
+    pub(super) fn is_server_response(self) -> bool {
+        self.side() == Side::Storage && !self.is_connection_failure()
     }
 }
 
-/// What to do.
+/// The kind of fix that a cause needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Remedy {
-    /// It mends itself.
+    /// Wait for the problem to pass.
     Wait,
-    /// Backups move to another S3 place.
+    /// Move the backups to another S3 location.
     Failover,
-    /// Backups move to volumes: no other S3 place is known.
+    /// Move the backups to volumes, because no other S3 location is known.
     Buffer,
-    /// Keys change, the place stays.
+    /// Replace the keys and keep the location.
     Rotate,
-    /// The policy of the key, on the storage.
+    /// Correct the key's policy on the storage server.
     FixPolicy,
-    /// Certificates, names, buckets, Secrets, objects: what is wired wrongly.
+    /// Correct the configuration: certificates, host names, buckets, Secrets or other objects.
     FixWiring,
-    /// Space, or a larger quota.
+    /// Free space or raise the quota.
     FreeSpace,
-    /// The database, before anything else.
+    /// Repair the database first.
     LookAtDatabase,
-    /// More evidence.
+    /// Collect more evidence.
     LookFurther,
-    /// Nothing.
+    /// No fix is needed.
     Nothing,
 }
 
 impl Remedy {
-    /// Returns what a plan would do, where the remedy is one.
+    /// Returns the recovery action that applies this remedy, if leeward has one.
     pub fn action(self) -> Option<Action> {
         match self {
             Self::Failover => Some(Action::Failover),
@@ -206,15 +206,15 @@ words! { Remedy:
     Nothing "nothing"
 }
 
-/// How sure a statement is.
+/// How strongly the evidence supports a cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Confidence {
-    /// One of several readings.
+    /// One of several explanations.
     Possible,
-    /// The likeliest reading.
+    /// The most likely explanation.
     Likely,
-    /// The only reading.
+    /// The only explanation.
     Certain,
 }
 
@@ -225,14 +225,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_what_programs_read() {
+    fn causes_serialize_to_their_names() {
         for &cause in Cause::ALL {
             assert_eq!(serde_json::to_value(cause).unwrap(), cause.name());
         }
     }
 
     #[test]
-    fn a_key_never_ends_in_a_failover_and_a_full_disk_never_in_a_rotation() {
+    fn key_errors_lead_to_rotation_and_capacity_errors_do_not() {
         for cause in [Cause::AccessKeyUnknown, Cause::SecretKeyWrong, Cause::TokenExpired] {
             assert_eq!(cause.remedy().action(), Some(Action::Rotate), "{cause:?}");
         }

@@ -1,114 +1,144 @@
-//! Evidence → diagnosis: which place of the cluster it is about, what speaks against it, what else fails. Without a cluster
-//! the logs alone decide. Must never let what one storage suffers from speak against another.
+//! Turns the evidence about failing backups into a diagnosis.
+//!
+//! A cluster can back up to several locations (endpoints). Each location is judged separately, so that the errors of
+//! one storage are not blamed on another. Without Kubernetes objects, only the logs and probes are used.
 
 use std::cmp::Reverse;
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{Evidence, Form, Heard, Log};
-use super::history::{History, Past, has_collector_trouble, places};
-use super::judge::{Judgement, judged};
+use super::evidence::{DatedLog, Evidence, Form, Log};
+use super::failure_context::Site;
+use super::history::{LastSuccesses, LocationHistory, all_locations, is_collector_failing};
+use super::judge::{Judgement, judge_logs};
+use super::line_subject::StorageHosts;
 use super::observed::Observed;
-use super::party::Places;
-use super::probe::{is_of_other, is_of_storage, is_unclear, to_be_known};
-use super::site::Site;
+use super::probe::{is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe, probe_notes};
+use super::probe_comparison::{Contradiction, Mismatch, PlaceSeen, find_contradiction, summarize_probes};
 use super::suspect::Suspect;
-use super::vantage::{Contradiction, Mismatch, PlaceSeen, contradiction, places as places_seen};
-use crate::model::backup::Storage;
 
-/// What the evidence says.
+/// The result of [`diagnose`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Diagnosis {
-    /// The cause that leads.
+    /// The most likely cause.
     pub leading: Suspect,
-    /// What else speaks from the evidence, the likeliest first.
+    /// Other possible causes, most likely first.
     pub others: Vec<Suspect>,
-    /// What was wrong and no longer is, as far as the evidence goes.
+    /// Earlier problems that the evidence shows to be resolved.
+    // RENAME: resolved
     pub over: Vec<Suspect>,
-    /// That the logs and the probe do not fit together.
+    /// A disagreement between the logs and the probe.
     pub contradiction: Option<Contradiction>,
-    /// What each probe found.
+    /// The result of each probe.
+    // RENAME: probes
     pub places: Vec<PlaceSeen>,
-    /// What does not fit together, or has to be known when reading this.
+    /// Caveats to show with the diagnosis.
     pub notes: Vec<String>,
-    /// What the cluster's objects say around the cause.
+    /// Context from the Kubernetes objects, if they were read.
+    // RENAME: context
     pub site: Option<Site>,
-    /// What fails at other places, the surest first.
+    /// Failures at other locations, highest confidence first.
     pub elsewhere: Vec<Elsewhere>,
 }
 
-/// What fails at another place.
+/// A failure at a location other than the one being diagnosed.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: OtherFailure
 pub struct Elsewhere {
-    /// The storages there.
+    /// The names of the storages at that location.
     pub storages: Vec<String>,
-    /// The cause that leads there.
+    /// The most likely cause.
     pub suspect: Suspect,
 }
 
-/// Returns what the evidence says.
+/// Finds the most likely cause of the backup failures in `evidence`.
 pub fn diagnose(evidence: &Evidence) -> Diagnosis {
-    let Some(observed) = &evidence.observed else {
-        let failed = evidence.storage.as_deref();
-        let is_unclear = is_unclear(&evidence.logs, failed);
-        let is_out = |log: &Log| is_of_other(log, failed) || (is_unclear && is_of_storage(log));
-        let own = evidence.logs.iter().filter(|log| !is_out(log));
-        let heard: Vec<Heard<'_>> = own.map(Heard::now).collect();
-        return diagnosis(evidence, &heard, (None, Vec::new()));
-    };
-    let said = observed.said();
-    let past = Past::of(observed);
-    let known = Places::of(&evidence.places, Some(observed));
-    let place = leading_place(observed, evidence.storage.as_deref());
-    let heard = |place: Option<&str>, forms: &[Form]| -> Vec<Heard<'_>> {
-        let logs = evidence.logs.iter().chain(&said).filter(|log| forms.contains(&log.about.form));
-        let logs = logs.filter(|log| is_of(observed, log, place));
-        logs.map(|log| past.heard(log)).collect()
-    };
-    let others = failing_places(observed).into_iter().filter(|other| Some(other) != place.as_ref());
-    let others = others.map(|other| {
-        let heard: Vec<Heard<'_>> = heard(Some(&other), &[Form::Live, Form::State]);
-        let own = heard.into_iter().filter(|heard| heard.log.about.storage.is_some()).collect::<Vec<_>>();
-        Elsewhere { storages: storages(observed, &other), suspect: judged(&own, &known).leading }
-    });
-    let others = others.collect();
-    let mut all = heard(place.as_deref(), &[Form::Given, Form::Live, Form::State]);
-    // Where nothing could be read there is no place, but what could not be seen has to be said.
-    let place = place.unwrap_or_default();
-    let storages = storages(observed, &place);
-    let failed = evidence.storage.as_deref().or(storages.first().map(String::as_str));
-    all.retain(|heard| !is_of_other(heard.log, failed));
-    let leading = judged(&all, &known).leading;
-    diagnosis(evidence, &all, (Some(Site::of(observed, &place, storages, &leading)), others))
+    match &evidence.observed {
+        Some(observed) => diagnose_cluster(evidence, observed),
+        None => diagnose_logs(evidence),
+    }
 }
 
-/// Returns what logs say as a diagnosis, with what surrounds it.
-fn diagnosis(
+/// Diagnoses from logs and probes alone.
+fn diagnose_logs(evidence: &Evidence) -> Diagnosis {
+    let failed_storage = evidence.storage.as_deref();
+    let is_ambiguous = is_failed_storage_ambiguous(&evidence.logs, failed_storage);
+    let is_unrelated =
+        |log: &Log| is_probe_of_other_storage(log, failed_storage) || (is_ambiguous && is_storage_probe(log));
+
+    let logs: Vec<_> = evidence.logs.iter().filter(|log| !is_unrelated(log)).map(DatedLog::current).collect();
+    build_diagnosis(evidence, &logs, None, Vec::new())
+}
+
+/// Diagnoses one location of a cluster in full, and finds the most likely cause for each other failing location.
+fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
+    let object_logs = observed.object_logs();
+    let successes = LastSuccesses::new(observed);
+    let hosts = StorageHosts::new(&evidence.places, Some(observed));
+    let logs_for = |location: Option<&str>| -> Vec<DatedLog<'_>> {
+        evidence
+            .logs
+            .iter()
+            .chain(&object_logs)
+            .filter(|log| may_concern_location(observed, log, location))
+            .map(|log| successes.date_log(log))
+            .collect()
+    };
+    let location = location_to_diagnose(observed, evidence.storage.as_deref());
+
+    let mut other_failures = Vec::new();
+    for other in failing_locations(observed) {
+        if Some(&other) == location.as_ref() {
+            continue;
+        }
+        // Only use logs from the cluster that are known to belong to that location.
+        let mut logs = logs_for(Some(&other));
+        logs.retain(|dated| dated.log.about.form != Form::Given && dated.log.about.storage.is_some());
+        other_failures
+            .push(Elsewhere { storages: storages_at(observed, &other), suspect: judge_logs(&logs, &hosts).leading });
+    }
+
+    let mut logs = logs_for(location.as_deref());
+    // If every read failed there is no location. Continue anyway, to report the failed reads.
+    let location = location.unwrap_or_default();
+    let storages = storages_at(observed, &location);
+    let failed_storage = evidence.storage.as_deref().or(storages.first().map(String::as_str));
+    logs.retain(|dated| !is_probe_of_other_storage(dated.log, failed_storage));
+
+    let leading = judge_logs(&logs, &hosts).leading;
+    let context = Site::new(observed, &location, storages, &leading);
+    build_diagnosis(evidence, &logs, Some(context), other_failures)
+}
+
+/// Ranks the causes in `logs` and lowers the confidence if a probe or the cluster's state casts doubt on the result.
+fn build_diagnosis(
     evidence: &Evidence,
-    heard: &[Heard<'_>],
-    (site, mut elsewhere): (Option<Site>, Vec<Elsewhere>),
+    logs: &[DatedLog<'_>],
+    context: Option<Site>,
+    mut elsewhere: Vec<Elsewhere>,
 ) -> Diagnosis {
-    let known = Places::of(&evidence.places, evidence.observed.as_ref());
-    let Judgement { mut leading, others, over, mut notes } = judged(heard, &known);
-    notes.extend(to_be_known(&evidence.logs));
-    let contradiction = contradiction(heard, &known);
+    let hosts = StorageHosts::new(&evidence.places, evidence.observed.as_ref());
+    let Judgement { mut leading, others, resolved, mut notes } = judge_logs(logs, &hosts);
+    notes.extend(probe_notes(&evidence.logs));
+
+    let contradiction = find_contradiction(logs, &hosts);
     if contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs) {
         leading.confidence = leading.confidence.min(Confidence::Likely);
     }
     if let Some(observed) = &evidence.observed {
-        temper(&mut leading, observed);
+        downgrade_if_no_backup_is_due(&mut leading, observed);
     }
     elsewhere.retain(|other| other.suspect.cause != Cause::Healthy);
     elsewhere.sort_by_key(|other| Reverse(other.suspect.confidence));
-    let places = places_seen(&evidence.logs);
-    Diagnosis { leading, others, over, contradiction, places, notes, site, elsewhere }
+    let probes = summarize_probes(&evidence.logs);
+    Diagnosis { leading, others, over: resolved, contradiction, places: probes, notes, site: context, elsewhere }
 }
 
-/// Takes from a sound cluster what nobody can know of its next backup: a paused one makes none, and where there is no schedule
-/// somebody has to ask for it. What was backed up before proves nothing of that.
-fn temper(leading: &mut Suspect, observed: &Observed) {
+/// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then do not show that
+/// another backup will run.
+fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
     let is_paused = observed.cluster.as_ref().is_some_and(|cluster| cluster.is_paused);
-    let has_none = observed.block.as_ref().is_some_and(|block| block.schedules.is_empty());
-    if leading.cause == Cause::Healthy && (is_paused || has_none) {
+    let has_no_schedule = observed.block.as_ref().is_some_and(|spec| spec.schedules.is_empty());
+    if leading.cause == Cause::Healthy && (is_paused || has_no_schedule) {
         leading.confidence = Confidence::Possible;
     }
     if leading.cause == Cause::Healthy && is_paused {
@@ -116,72 +146,75 @@ fn temper(leading: &mut Suspect, observed: &Observed) {
     }
 }
 
-/// Returns the storage that fails, as far as the cluster's objects tell.
+/// Returns the name of the storage that failed most recently, according to the Kubernetes objects.
 pub fn failing_storage(observed: &Observed) -> Option<String> {
-    let place = failing_places(observed).into_iter().next()?;
-    storages(observed, &place).into_iter().next()
+    let location = failing_locations(observed).into_iter().next()?;
+    storages_at(observed, &location).into_iter().next()
 }
 
-/// Returns whether a log may speak of a place: it is about a storage there, or nobody knows about which.
-fn is_of(observed: &Observed, log: &Log, place: Option<&str>) -> bool {
-    let Some(place) = place else { return true };
-    log.about.storage.as_deref().is_none_or(|storage| observed.place(storage) == place)
+/// Returns whether `log` belongs to a storage at `location`. Also true if the storage or the location is unknown.
+fn may_concern_location(observed: &Observed, log: &Log, location: Option<&str>) -> bool {
+    let Some(location) = location else { return true };
+    log.about.storage.as_deref().is_none_or(|storage| observed.place(storage) == location)
 }
 
-/// Returns the storages of a place: those that fail or are used first.
-fn storages(observed: &Observed, place: &str) -> Vec<String> {
-    let block = observed.block.iter().flat_map(|block| block.storages.values());
+/// Returns the names of the storages at `location`: failing ones first, then those that a schedule uses.
+fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
+    let spec = observed.block.iter().flat_map(|spec| spec.storages.values());
     let mut storages: Vec<&str> =
-        block.filter(|storage| storage.endpoint() == place).map(|storage| storage.name.as_str()).collect();
-    let of_backups = observed.backups.iter().rev().map(|backup| backup.storage.as_str());
-    for storage in of_backups.filter(|storage| observed.place(storage) == place) {
+        spec.filter(|storage| storage.endpoint() == location).map(|storage| storage.name.as_str()).collect();
+    let backup_storages = observed.backups.iter().rev().map(|backup| backup.storage.as_str());
+    for storage in backup_storages.filter(|storage| observed.place(storage) == location) {
         if !storages.contains(&storage) {
             storages.push(storage);
         }
     }
-    let history = History::of(observed, place);
-    let fails = |name: &str| history.failing.iter().any(|backup| backup.storage == name);
-    let is_used = |name: &str| observed.block.as_ref().is_some_and(|block| block.schedules_on(name).next().is_some());
-    storages.sort_by_key(|name| (!fails(name), !is_used(name), (*name).to_owned()));
+    let history = LocationHistory::new(observed, location);
+    let is_failing = |name: &str| history.failing.iter().any(|backup| backup.storage == name);
+    let is_scheduled =
+        |name: &str| observed.block.as_ref().is_some_and(|spec| spec.schedules_on(name).next().is_some());
+    storages.sort_by_key(|name| (!is_failing(name), !is_scheduled(name), (*name).to_owned()));
     storages.into_iter().map(str::to_owned).collect()
 }
 
-/// Returns the place that the diagnosis is about: that of the storage asked for, else the one that failed last, else the
-/// one that schedules or point-in-time recovery use.
-fn leading_place(observed: &Observed, asked: Option<&str>) -> Option<String> {
-    if let Some(asked) = asked {
-        return Some(observed.place(asked));
+/// Chooses the location to diagnose: the requested storage's, else the one that failed last, else one that is in use.
+fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) -> Option<String> {
+    if let Some(storage) = requested_storage {
+        return Some(observed.place(storage));
     }
-    let used = || {
-        let block = observed.block.as_ref()?;
-        let schedules = block.schedules.iter().map(|schedule| schedule.storage.as_str());
-        schedules
-            .chain(block.pitr_on())
-            .chain(block.storages.values().map(|storage: &Storage| storage.name.as_str()))
-            .next()
-    };
-    let known = failing_places(observed).into_iter().next();
-    known.or_else(|| used().map(|storage| observed.place(storage))).or_else(|| places(observed).into_iter().next())
+    if let Some(location) = failing_locations(observed).into_iter().next() {
+        return Some(location);
+    }
+    if let Some(spec) = &observed.block {
+        let scheduled = spec.schedules.first().map(|schedule| schedule.storage.as_str());
+        if let Some(storage) = scheduled.or(spec.pitr_on()) {
+            return Some(observed.place(storage));
+        }
+    }
+    all_locations(observed).into_iter().next()
 }
 
-/// Returns the places that fail, the one that failed last first.
-pub(super) fn failing_places(observed: &Observed) -> Vec<String> {
-    let collects = observed.block.as_ref().and_then(|block| block.pitr_on()).map(|storage| observed.place(storage));
-    let collects = collects.filter(|_| has_collector_trouble(observed));
-    let missed = |place: &str| {
-        let there = observed.missed_runs.iter().filter(|schedule| observed.place(&schedule.storage) == place);
-        there.filter_map(|schedule| schedule.missed.as_ref()?.last_without).max()
+/// Returns the locations with a failing Backup, a missed run or a failing binlog collector, most recent failure first.
+pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
+    let collector_location =
+        observed.block.as_ref().and_then(|spec| spec.pitr_on()).map(|storage| observed.place(storage));
+    let is_collector_down = is_collector_failing(observed);
+    let last_missed_run = |location: &str| {
+        let schedules = observed.missed_runs.iter().filter(|schedule| observed.place(&schedule.storage) == location);
+        schedules.filter_map(|schedule| schedule.missed.as_ref()?.last_without).max()
     };
-    let mut failing: Vec<_> = places(observed)
-        .into_iter()
-        .filter_map(|place| {
-            let history = History::of(observed, &place);
-            let collector = (collects.as_deref() == Some(place.as_str())).then_some(observed.at);
-            let newest =
-                history.failing.last().and_then(|backup| backup.meta.created).max(collector).max(missed(&place))?;
-            Some((newest, history.failing.len(), place))
-        })
-        .collect();
+    let mut failing = Vec::new();
+    for location in all_locations(observed) {
+        let history = LocationHistory::new(observed, &location);
+        let last_failed_backup = history.failing.last().and_then(|backup| backup.meta.created);
+        let mut last_failure = last_failed_backup.max(last_missed_run(&location));
+        if is_collector_down && collector_location.as_ref() == Some(&location) {
+            last_failure = last_failure.max(Some(observed.at));
+        }
+        if let Some(time) = last_failure {
+            failing.push((time, history.failing.len(), location));
+        }
+    }
     failing.sort_by_key(|(newest, count, _)| Reverse((*newest, *count)));
-    failing.into_iter().map(|(.., place)| place).collect()
+    failing.into_iter().map(|(.., location)| location).collect()
 }

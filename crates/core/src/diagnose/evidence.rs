@@ -1,64 +1,75 @@
-//! What is known, before anybody says what it means: logs with the lines that say something, how each ended, and what the
-//! cluster's objects show. Comes first in the flow; edges and commands fill it in. Must never hold a secret: lines are
-//! masked when they come in.
+//! The input of a diagnosis: scanned logs and the state of the cluster's Kubernetes objects.
+//!
+//! A [`Log`] keeps only the lines that match a signature (a known message pattern). Secrets are masked before a line
+//! is stored.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use super::cause::Confidence;
+use super::line_subject::LineSubject;
+use super::log_metadata::pod_prefix;
+use super::log_time::LogTime;
 use super::observed::Observed;
-use super::origin::writer;
-use super::party::Whose;
 use super::signature::{Says, Signature};
-use super::stamp::Stamp;
 
-/// Everything that one diagnosis rests on.
+/// All input of one diagnosis.
 #[derive(Debug, Clone, Default)]
 pub struct Evidence {
-    /// Logs, in the order given; those of a cluster the oldest first.
+    /// The logs in the order that the user passed them. Logs read from a cluster are oldest first.
     pub logs: Vec<Log>,
-    /// What the cluster showed, where it was asked.
+    /// The Kubernetes objects, if the cluster was read.
     pub observed: Option<Observed>,
-    /// The storage that failed, where somebody says which: probes of others say nothing of it.
+    /// The name of the failed storage, if known. Probes of other storages are then not used to find the cause.
     pub storage: Option<String>,
-    /// Where the cluster's storages are, where somebody knows without the cluster: host and port.
+    /// The `host:port` of each storage that is known without reading the cluster.
+    // RENAME: endpoints
     pub places: Vec<String>,
 }
 
-/// What a log is known to be about.
+/// The source of a log and the objects that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
+// RENAME: LogContext
 pub struct About {
-    /// Where its lines come from.
+    /// Where the lines come from.
+    // RENAME: source
     pub form: Form,
-    /// The Backup that it speaks of.
+    /// The name of the Backup that the log belongs to.
     pub backup: Option<String>,
-    /// The storage that it speaks of.
+    /// The name of the storage that the log belongs to.
     pub storage: Option<String>,
-    /// When it was said, or began to be.
+    /// When the log started, or when the reported state was reached.
+    // RENAME: time
     pub at: Option<Timestamp>,
-    /// What its lines are worth at most: who speaks may only repeat what others said.
+    /// Caps the confidence for sources that may only repeat the errors of other components.
+    // RENAME: max_confidence
     pub at_most: Option<Confidence>,
-    /// Whether it speaks of the collector of binlogs, which uploads by itself.
-    pub is_of_collector: bool,
+    /// Whether the log belongs to the binlog collector, which uploads independently of backups.
+    pub is_from_collector: bool,
 }
 
-/// Where lines come from.
+/// Where the lines of a log come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+// RENAME: LogOrigin
 pub enum Form {
-    /// A person gave them, or a probe.
+    /// Supplied by the user, or produced by a probe.
     #[default]
+    // RENAME: Supplied
     Given,
-    /// A container of the cluster wrote them.
+    /// Read from a container in the cluster.
+    // RENAME: Container
     Live,
-    /// They are written here, from what an object says; they have no numbers.
+    /// Generated from the status of a Kubernetes object. Such lines are cited without a line number.
+    // RENAME: ObjectStatus
     State,
 }
 
-/// Which log of a cluster.
+/// Identifies the log of one container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: ContainerLogId
 pub struct Spoken {
-    /// Whose.
+    /// The pod's role.
     pub role: Role,
     /// The namespace of the pod.
     pub namespace: String,
@@ -66,24 +77,26 @@ pub struct Spoken {
     pub pod: String,
     /// The container.
     pub container: String,
-    /// Whether it is of the run before the present one.
+    /// Whether this is the log from before the last restart, as with `kubectl logs --previous`.
     pub is_previous: bool,
 }
 
-/// Who writes a log.
+/// The role of a pod in making backups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
+// RENAME: PodRole
 pub enum Role {
     /// A pod of a backup's Job.
     Backup,
-    /// The collector of binlogs.
+    /// The binlog collector.
     Collector,
     /// The operator.
     Operator,
 }
 
 impl Role {
-    /// Returns what its pods are called where they cannot be seen.
+    /// Returns the label for these pods in the list of failed reads.
+    // RENAME: pods_label
     pub fn pods(self) -> &'static str {
         match self {
             Self::Backup => "pods of backups",
@@ -94,126 +107,141 @@ impl Role {
 }
 
 impl Spoken {
-    /// Returns what reports call it.
+    /// Returns the name of the log in reports.
     pub fn name(&self) -> String {
-        let before = if self.is_previous { ", run before" } else { "" };
-        format!("pod {}, container {}{before}", self.pod, self.container)
+        let suffix = if self.is_previous { ", run before" } else { "" };
+        format!("pod {}, container {}{suffix}", self.pod, self.container)
     }
 }
 
-/// A log, and whether what it speaks of is past.
+/// A log, and how it relates to later events.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Heard<'a> {
-    /// The log.
+pub(super) struct DatedLog<'a> {
     pub(super) log: &'a Log,
-    /// Whether it only says how things were.
-    pub(super) is_past: bool,
-    /// Whether a full backup succeeded since. That tells whether the storage answers, and nothing else of a client that is not
-    /// the backup's own.
-    pub(super) is_reached_since: bool,
+    /// Whether later events have superseded the log.
+    pub(super) is_outdated: bool,
+    /// Whether a full backup has succeeded since. For other clients, such as the binlog collector, this proves only
+    /// that the storage is reachable.
+    pub(super) has_later_success: bool,
 }
 
-impl<'a> Heard<'a> {
-    /// Returns a log of how things are.
-    pub(super) fn now(log: &'a Log) -> Self {
-        Self { log, is_past: false, is_reached_since: false }
+impl<'a> DatedLog<'a> {
+    /// Wraps a log that describes the current state.
+    pub(super) fn current(log: &'a Log) -> Self {
+        Self { log, is_outdated: false, has_later_success: false }
     }
 }
 
-/// What a log says.
+/// The result of scanning one log.
 #[derive(Debug, Clone, Default)]
 pub struct Log {
-    /// What reports call it.
+    /// The name of the log in reports.
     pub name: String,
-    /// What it is known to be about.
+    /// The source of the log and the objects that it belongs to.
+    // RENAME: context
     pub about: About,
-    /// How many lines it has.
+    /// The number of lines.
     pub lines: u64,
-    /// How many bytes.
+    /// The size in bytes.
     pub bytes: u64,
-    /// Whether it has a line of which only the start was read.
+    /// Whether a line was too long to read in full.
     pub(super) has_long_line: bool,
-    /// What its lines say, by row of the table, in the order of the first line.
+    /// The matching lines, grouped by signature, in order of first occurrence.
     pub sightings: Vec<Sighting>,
-    /// The last line that says that a part of a backup was uploaded; 0: none.
+    /// The last line that reports an uploaded backup chunk, or 0 if there is none.
+    // RENAME: last_chunk_line
     pub progress_at: u64,
-    /// The last line that says that a binlog was; 0: none.
+    /// The last line that reports an uploaded binlog, or 0 if there is none.
+    // RENAME: last_binlog_line
     pub binlog_at: u64,
-    /// The pod that uploaded the part, where the log is of several.
+    /// The pod that uploaded the last chunk, if the log combines several pods.
     pub(super) uploader: Option<String>,
-    /// What a probe says of its own steps; empty for any other log.
+    /// A probe's summary of its steps. Empty for other logs.
     pub summary: String,
 }
 
-/// What lines that match one row of the table and are about the same host have in common.
+/// A group of log lines that match the same signature, mention the same host and come from the same pod.
 #[derive(Debug, Clone)]
 pub struct Sighting {
-    /// The row.
+    /// The signature that the lines match.
     pub signature: &'static Signature,
-    /// Whom they are about.
-    pub(super) whose: Whose,
-    /// Whether the collector of binlogs says it.
-    pub(super) is_of_collector: bool,
-    /// The pod that says it, where the log is of several.
+    /// The host or service that the lines mention.
+    pub(super) subject: LineSubject,
+    /// Whether the binlog collector wrote the lines.
+    pub(super) is_from_collector: bool,
+    /// The pod that wrote the lines, if the log combines several pods.
     pub(super) writer: Option<String>,
     /// How many lines match.
     pub count: u64,
-    /// Where the first line stands in the order of time, from 1.
+    /// The position of the earliest line in chronological order, starting at 1.
     pub first: u64,
-    /// Where the last line does.
+    /// The position of the latest line.
     pub last: u64,
-    /// When the first line was written, where it says so.
-    pub(super) first_at: Option<Stamp>,
-    /// When the last line was.
-    pub(super) at: Option<Stamp>,
-    /// The first lines that differ, masked.
+    /// The timestamp of the earliest line, if it has one.
+    // RENAME: first_time
+    pub(super) first_at: Option<LogTime>,
+    /// The timestamp of the latest line, if it has one.
+    // RENAME: last_time
+    pub(super) at: Option<LogTime>,
+    /// The first few distinct lines, with secrets masked.
     pub lines: Vec<Line>,
 }
 
-/// A line that says something.
+/// A log line that matches a signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: MatchedLine
 pub struct Line {
-    /// Its number, from 1.
+    /// The line number, starting at 1.
     pub number: u64,
-    /// Its text, masked.
+    /// The text, with secrets masked.
     pub text: String,
 }
 
-/// How many differing lines of a row are kept.
-const KEPT: usize = 4;
-/// How many hosts of one row are told apart in one log.
-const APART: usize = 32;
-/// Words by which the collector of binlogs is known.
-const COLLECTOR: [&str; 4] = ["collect binlog files", "new collector:", "new controller:", "last-binlog-set"];
+/// The number of distinct lines that a sighting keeps.
+const MAX_SAMPLE_LINES: usize = 4;
+/// Bounds memory use: beyond this limit, matches are no longer grouped by host and pod.
+const MAX_SIGHTINGS_PER_SIGNATURE: usize = 32;
+/// Phrases that identify a line of the binlog collector.
+const COLLECTOR_PHRASES: [&str; 4] = ["collect binlog files", "new collector:", "new controller:", "last-binlog-set"];
 
 impl Log {
-    /// Returns whether a line says something.
+    /// Returns whether any line has the `wanted` meaning.
     pub(super) fn says(&self, wanted: Says) -> bool {
         self.sightings.iter().any(|sighting| sighting.signature.says == wanted)
     }
 
-    /// Takes in a masked line that matches a row, and was written at a time.
-    pub(super) fn take(&mut self, signature: &'static Signature, number: u64, text: &str, at: Option<Stamp>) {
-        let of_row = |sighting: &&Sighting| sighting.signature.id == signature.id;
-        let is_crowded = self.sightings.iter().filter(of_row).count() >= APART;
-        let (whose, writer) =
-            if is_crowded { (Whose::Nobody, None) } else { (Whose::of(text), writer(text).map(str::to_owned)) };
-        let is_of_collector = self.about.is_of_collector || COLLECTOR.iter().any(|words| text.contains(words));
-        let is_same = |sighting: &Sighting| {
-            let speaker = (&sighting.whose, sighting.is_of_collector, &sighting.writer);
-            of_row(&sighting) && speaker == (&whose, is_of_collector, &writer)
+    /// Records that line `number` matches `signature`. `text` must already be masked.
+    pub(super) fn record_match(
+        &mut self,
+        signature: &'static Signature,
+        number: u64,
+        text: &str,
+        time: Option<LogTime>,
+    ) {
+        let has_signature = |sighting: &&Sighting| sighting.signature.id == signature.id;
+        let is_at_limit = self.sightings.iter().filter(has_signature).count() >= MAX_SIGHTINGS_PER_SIGNATURE;
+        let (subject, writer) = if is_at_limit {
+            (LineSubject::Unknown, None)
+        } else {
+            (LineSubject::from_line(text), pod_prefix(text).map(str::to_owned))
         };
-        let index = self.sightings.iter().position(is_same).unwrap_or_else(|| {
+        let is_from_collector =
+            self.about.is_from_collector || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
+        let is_same_group = |sighting: &Sighting| {
+            let group = (&sighting.subject, sighting.is_from_collector, &sighting.writer);
+            has_signature(&sighting) && group == (&subject, is_from_collector, &writer)
+        };
+        let index = self.sightings.iter().position(is_same_group).unwrap_or_else(|| {
             self.sightings.push(Sighting {
                 signature,
-                whose,
-                is_of_collector,
+                subject,
+                is_from_collector,
                 writer,
                 count: 0,
                 first: number,
                 last: number,
-                first_at: at,
-                at,
+                first_at: time,
+                at: time,
                 lines: Vec::new(),
             });
             self.sightings.len() - 1
@@ -221,16 +249,17 @@ impl Log {
         let sighting = &mut self.sightings[index];
         sighting.count += 1;
         sighting.last = number;
-        sighting.at = at;
-        let is_new = sighting.lines.len() < KEPT && !sighting.lines.iter().any(|line| is_alike(&line.text, text));
+        sighting.at = time;
+        let is_new = sighting.lines.len() < MAX_SAMPLE_LINES
+            && !sighting.lines.iter().any(|line| differ_only_in_digits(&line.text, text));
         if is_new {
             sighting.lines.push(Line { number, text: text.to_owned() });
         }
     }
 }
 
-/// Returns whether two lines differ in digits alone, as times, attempts and chunks do.
-pub(super) fn is_alike(one: &str, two: &str) -> bool {
-    let plain = |text: &str| text.chars().filter(|c| !c.is_ascii_digit()).collect::<String>();
-    plain(one) == plain(two)
+/// Returns whether two lines differ only in digits, such as timestamps, retry counts or chunk numbers.
+pub(super) fn differ_only_in_digits(left: &str, right: &str) -> bool {
+    let without_digits = |text: &str| text.chars().filter(|c| !c.is_ascii_digit()).collect::<String>();
+    without_digits(left) == without_digits(right)
 }

@@ -1,171 +1,186 @@
-//! What the Backups of one place came to: the last good one, and what failed since. A place is an endpoint: storages that
-//! share one fail together. Must never let an old failure stand against a newer success.
+//! Works out from Backup objects and pods which backups are failing, and which failures a later success has resolved.
+//!
+//! Backups are grouped by location (the storage's endpoint), because storages that share an endpoint fail together.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::evidence::{About, Heard, Log, Role};
+use super::evidence::{About, DatedLog, Log, Role};
 use super::observed::Observed;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, PodState};
 
-/// How long a Backup may wait for its operator, or a pod for its node, before that is trouble.
-const PATIENCE: SignedDuration = SignedDuration::from_mins(5);
-/// How long a collector has to run before what ended it last is over: it uploads every minute, and waits five at most.
-const STEADY: SignedDuration = SignedDuration::from_mins(10);
-/// How many times as long as the longest that succeeded a Backup may run.
-const TIMES: i32 = 3;
-/// How long a Backup may run at least.
-const LEAST: SignedDuration = SignedDuration::from_hours(2);
-/// How long a Backup may run where none that succeeded tells how long one takes.
-const UNTOLD: SignedDuration = SignedDuration::from_hours(12);
-/// Why a container waits while all is well.
-const AT_WORK: [&str; 2] = ["ContainerCreating", "PodInitializing"];
+/// How long a Backup or pod may wait to start before it counts as stuck.
+const STARTUP_GRACE: SignedDuration = SignedDuration::from_mins(5);
+/// How long a restarted binlog collector must run to count as recovered. It uploads every minute and waits at most five.
+const STABLE_UPTIME: SignedDuration = SignedDuration::from_mins(10);
+/// A Backup may run this many times as long as the slowest successful one.
+const RUNTIME_LIMIT_FACTOR: i32 = 3;
+/// The runtime limit of a Backup is never lower than this.
+const MIN_RUNTIME_LIMIT: SignedDuration = SignedDuration::from_hours(2);
+/// The runtime limit if there is no successful Backup to compare with.
+const DEFAULT_RUNTIME_LIMIT: SignedDuration = SignedDuration::from_hours(12);
+/// The reasons for which a container waits during a normal start.
+const NORMAL_WAIT_REASONS: [&str; 2] = ["ContainerCreating", "PodInitializing"];
 
-/// What the Backups of one place came to.
+/// The recent Backups at one location.
 #[derive(Debug, Clone)]
-pub(super) struct History<'a> {
-    /// The place.
-    pub(super) place: String,
-    /// The newest that succeeded.
+pub(super) struct LocationHistory<'a> {
+    pub(super) location: String,
+    /// The newest successful Backup.
     pub(super) last_good: Option<&'a BackupObject>,
-    /// Those that failed or do not get on since, the oldest first.
+    /// The failed or stuck Backups created after `last_good`, oldest first.
     pub(super) failing: Vec<&'a BackupObject>,
 }
 
-impl<'a> History<'a> {
-    /// Returns what the Backups of a place came to.
-    pub(super) fn of(observed: &'a Observed, place: &str) -> Self {
-        let there = || observed.backups_at(place);
-        let last_good = there().rfind(|backup| backup.state == BackupState::Succeeded);
+impl<'a> LocationHistory<'a> {
+    pub(super) fn new(observed: &'a Observed, location: &str) -> Self {
+        let backups = || observed.backups_at(location);
+        let last_good = backups().rfind(|backup| backup.state == BackupState::Succeeded);
         let is_newer = |backup: &&BackupObject| last_good.is_none_or(|good| good.meta.created < backup.meta.created);
-        let failing = there().filter(is_newer).filter(|backup| is_failing(observed, backup)).collect();
-        Self { place: place.to_owned(), last_good, failing }
+        let failing = backups().filter(is_newer).filter(|backup| is_failing(observed, backup)).collect();
+        Self { location: location.to_owned(), last_good, failing }
     }
 }
 
-/// Returns the places of all storages and Backups, those of the present block first.
-pub(super) fn places(observed: &Observed) -> Vec<String> {
-    let block = observed.block.iter().flat_map(|block| block.storages.keys());
+/// Returns the locations of the configured storages, followed by those that only Backups refer to.
+pub(super) fn all_locations(observed: &Observed) -> Vec<String> {
+    let configured = observed.block.iter().flat_map(|spec| spec.storages.keys());
     let used = observed.backups.iter().map(|backup| &backup.storage);
-    let mut places: Vec<String> = Vec::new();
-    for place in block.chain(used).map(|storage| observed.place(storage)) {
-        if !places.contains(&place) {
-            places.push(place);
+    let mut locations: Vec<String> = Vec::new();
+    for location in configured.chain(used).map(|storage| observed.place(storage)) {
+        if !locations.contains(&location) {
+            locations.push(location);
         }
     }
-    places
+    locations
 }
 
-/// Returns whether a Backup failed, or does not get on, or has run for so long that nobody can say it does.
+/// Returns whether a Backup has failed, is stuck, or has run suspiciously long.
 pub(super) fn is_failing(observed: &Observed, backup: &BackupObject) -> bool {
-    is_halted(observed, backup) || overlong(observed, backup).is_some()
+    is_failed_or_stuck(observed, backup) || find_overrun(observed, backup).is_some()
 }
 
-/// Returns whether a Backup failed, or does not get on.
-pub(super) fn is_halted(observed: &Observed, backup: &BackupObject) -> bool {
-    let waits_long = || backup.meta.created.is_some_and(|created| observed.at.duration_since(created) > PATIENCE);
+/// Returns whether a Backup has failed or cannot make progress.
+pub(super) fn is_failed_or_stuck(observed: &Observed, backup: &BackupObject) -> bool {
+    let is_past_grace =
+        || backup.meta.created.is_some_and(|created| observed.at.duration_since(created) > STARTUP_GRACE);
     match backup.state {
         BackupState::Failed => true,
         BackupState::Succeeded => false,
-        BackupState::New | BackupState::Suspended => waits_long(),
+        BackupState::New | BackupState::Suspended => is_past_grace(),
         BackupState::Starting | BackupState::Running | BackupState::Other => {
             let mut pods = observed.pods_of(&backup.meta.name).peekable();
-            let is_podless = pods.peek().is_none() && !observed.cannot_see(Role::Backup.pods());
-            is_podless && waits_long() || pods.any(|pod| is_stuck(pod, observed.at))
+            let has_no_pods = pods.peek().is_none() && !observed.cannot_see(Role::Backup.pods());
+            (has_no_pods && is_past_grace()) || pods.any(|pod| is_stuck(pod, observed.at))
         }
     }
 }
 
-/// Returns how long a Backup has run, where that is far longer than any before, and how long the longest took that succeeded: its
-/// pod may run and upload nothing.
-pub(super) fn overlong(observed: &Observed, backup: &BackupObject) -> Option<(SignedDuration, Option<SignedDuration>)> {
-    let took = |backup: &BackupObject| Some(backup.completed?.duration_since(backup.meta.created?));
+/// The timing of a Backup that has run far longer than earlier ones.
+pub(super) struct Overrun {
+    pub(super) elapsed: SignedDuration,
+    /// The duration of the slowest successful Backup, if there is one.
+    pub(super) longest_success: Option<SignedDuration>,
+}
+
+/// Checks whether a running Backup has exceeded its runtime limit. Its pod may be running without uploading anything.
+pub(super) fn find_overrun(observed: &Observed, backup: &BackupObject) -> Option<Overrun> {
+    if backup.state.is_over() {
+        return None;
+    }
+    let duration = |backup: &BackupObject| Some(backup.completed?.duration_since(backup.meta.created?));
     let good = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
-    let longest = good.filter_map(took).max();
-    let ran = observed.at.duration_since(backup.meta.created.filter(|_| !backup.state.is_over())?);
-    let bound = longest.map_or(UNTOLD, |longest| longest.saturating_mul(TIMES).max(LEAST));
-    (ran > bound).then_some((ran, longest))
+    let longest = good.filter_map(duration).max();
+
+    let elapsed = observed.at.duration_since(backup.meta.created?);
+    let limit = longest
+        .map_or(DEFAULT_RUNTIME_LIMIT, |longest| longest.saturating_mul(RUNTIME_LIMIT_FACTOR).max(MIN_RUNTIME_LIMIT));
+    (elapsed > limit).then_some(Overrun { elapsed, longest_success: longest })
 }
 
-/// Returns whether a pod failed, or does not start.
+/// Returns whether a pod has failed or cannot start.
 pub(super) fn is_stuck(pod: &PodState, now: Timestamp) -> bool {
-    let is_old = pod.meta.created.is_some_and(|created| now.duration_since(created) > PATIENCE);
-    let waits = pod.containers.iter().any(|container| waits_in_vain(container, is_old));
-    pod.phase == "Failed" || !pod.unscheduled.is_empty() || waits
+    let is_past_grace = pod.meta.created.is_some_and(|created| now.duration_since(created) > STARTUP_GRACE);
+    let has_blocked_container = pod.containers.iter().any(|container| is_blocked(container, is_past_grace));
+    pod.phase == "Failed" || !pod.unscheduled.is_empty() || has_blocked_container
 }
 
-/// Returns whether a container waits for what will not come by itself.
-fn waits_in_vain(container: &ContainerState, is_old: bool) -> bool {
-    container.waiting.as_ref().is_some_and(|(reason, _)| is_old || !AT_WORK.contains(&reason.as_str()))
+/// Returns whether a container has waited too long, or waits for an abnormal reason.
+fn is_blocked(container: &ContainerState, is_past_grace: bool) -> bool {
+    container
+        .waiting
+        .as_ref()
+        .is_some_and(|(reason, _)| is_past_grace || !NORMAL_WAIT_REASONS.contains(&reason.as_str()))
 }
 
-/// Returns whether the collector of binlogs does not run as it should.
-pub(super) fn has_collector_trouble(observed: &Observed) -> bool {
-    observed.collectors.iter().any(|pod| is_stuck(pod, observed.at) || !is_steady(pod, observed.at))
+/// Returns whether a pod of the binlog collector is stuck or has restarted recently.
+pub(super) fn is_collector_failing(observed: &Observed) -> bool {
+    observed.collectors.iter().any(|pod| is_stuck(pod, observed.at) || !is_stable(pod, observed.at))
 }
 
-/// Returns whether the cluster is `error` and its collector, which should run, has no pod: a storage that is dead makes just
-/// this state, and the operator makes no new collector while it lasts (docs/operator.md 9).
+/// Returns whether the cluster is in state `error` and its binlog collector is enabled but has no pod.
+///
+/// An unreachable storage causes this state, and the operator creates no new collector while it lasts
+/// (docs/operator.md 9).
 pub(super) fn lacks_collector(observed: &Observed) -> bool {
-    let is_on = observed.block.as_ref().is_some_and(|block| block.pitr_on().is_some());
+    let is_pitr_enabled = observed.block.as_ref().is_some_and(|spec| spec.pitr_on().is_some());
     let is_error = observed.cluster.as_ref().is_some_and(|cluster| cluster.state == "error");
-    is_on && is_error && observed.collectors.is_empty() && !observed.cannot_see(Role::Collector.pods())
+    is_pitr_enabled && is_error && observed.collectors.is_empty() && !observed.cannot_see(Role::Collector.pods())
 }
 
-/// Returns whether the containers of a pod have run since long ago.
-fn is_steady(pod: &PodState, now: Timestamp) -> bool {
-    let is_steady = |container: &ContainerState| {
+/// Returns whether each container has either never restarted or run for `STABLE_UPTIME` since.
+fn is_stable(pod: &PodState, now: Timestamp) -> bool {
+    let is_stable = |container: &ContainerState| {
         container.restarts == 0
-            || container.is_running && container.ended_at.is_some_and(|at| now.duration_since(at) > STEADY)
+            || container.is_running && container.ended_at.is_some_and(|time| now.duration_since(time) > STABLE_UPTIME)
     };
-    pod.containers.iter().all(is_steady)
+    pod.containers.iter().all(is_stable)
 }
 
-/// What was true once and is no more, storage by storage.
-pub(super) struct Past<'a> {
-    /// What it is read from.
+/// The last successful Backup for each storage, used to recognize outdated logs.
+pub(super) struct LastSuccesses<'a> {
     observed: &'a Observed,
-    /// The newest good Backup at the place of each storage.
-    good: BTreeMap<&'a str, &'a BackupObject>,
+    /// Maps a storage name to the newest successful Backup at its location.
+    by_storage: BTreeMap<&'a str, &'a BackupObject>,
 }
 
-impl<'a> Past<'a> {
-    /// Reads when each storage last took a backup.
-    pub(super) fn of(observed: &'a Observed) -> Self {
+impl<'a> LastSuccesses<'a> {
+    pub(super) fn new(observed: &'a Observed) -> Self {
         let used = observed.backups.iter().map(|backup| backup.storage.as_str());
-        let listed = observed.block.iter().flat_map(|block| block.storages.keys().map(String::as_str));
+        let listed = observed.block.iter().flat_map(|spec| spec.storages.keys().map(String::as_str));
         let storages: BTreeSet<&str> = used.chain(listed).collect();
-        let places: BTreeMap<&str, String> =
+        let locations: BTreeMap<&str, String> =
             storages.into_iter().map(|storage| (storage, observed.place(storage))).collect();
         let mut newest: BTreeMap<&str, &BackupObject> = BTreeMap::new();
         for backup in observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded) {
-            newest.insert(&places[backup.storage.as_str()], backup);
+            newest.insert(&locations[backup.storage.as_str()], backup);
         }
-        let good = places.iter().filter_map(|(storage, place)| Some((*storage, *newest.get(place.as_str())?)));
-        Self { observed, good: good.collect() }
+        let good = locations.iter().filter_map(|(storage, location)| Some((*storage, *newest.get(location.as_str())?)));
+        Self { observed, by_storage: good.collect() }
     }
 
-    /// Returns a log with whether what it says is past. The collector of binlogs tells by itself whether it is well again.
-    pub(super) fn heard(&self, log: &'a Log) -> Heard<'a> {
-        let is_past = self.holds(&log.about);
-        let is_mended = log.about.is_of_collector && !has_collector_trouble(self.observed);
-        let is_of_collector = log.about.is_of_collector;
-        Heard { log, is_past: if is_of_collector { is_mended } else { is_past }, is_reached_since: is_past }
+    /// Determines whether `log` is outdated.
+    pub(super) fn date_log(&self, log: &'a Log) -> DatedLog<'a> {
+        let predates_success = self.predates_success(&log.about);
+        // A successful backup does not show that the collector works, so check the collector's own pods.
+        let is_outdated =
+            if log.about.is_from_collector { !is_collector_failing(self.observed) } else { predates_success };
+        DatedLog { log, is_outdated, has_later_success: predates_success }
     }
 
-    /// Returns whether what is said of something was true once, and is no more.
-    fn holds(&self, about: &About) -> bool {
-        let backup = about.backup.as_deref().and_then(|name| self.observed.backup(name));
-        match (backup, &about.storage, about.at) {
+    /// Returns whether the log's own Backup, or a later one at the same location, has succeeded.
+    fn predates_success(&self, context: &About) -> bool {
+        let backup = context.backup.as_deref().and_then(|name| self.observed.backup(name));
+        match (backup, &context.storage, context.at) {
             (Some(backup), ..) => {
-                let good = self.good.get(backup.storage.as_str());
+                let good = self.by_storage.get(backup.storage.as_str());
                 backup.state == BackupState::Succeeded
                     || good.is_some_and(|good| good.meta.created > backup.meta.created)
             }
-            (None, Some(storage), Some(at)) => {
-                let good = self.good.get(storage.as_str());
-                good.is_some_and(|good| good.completed.is_some_and(|done| done > at))
+            (None, Some(storage), Some(time)) => {
+                let good = self.by_storage.get(storage.as_str());
+                good.is_some_and(|good| good.completed.is_some_and(|completed| completed > time))
             }
             _ => false,
         }

@@ -1,61 +1,68 @@
-//! Lines → causes: weighs what logs say together. What succeeded later is over, what is about who is no storage never leads
-//! over what is about one. Must never blame a storage for what nobody but a stranger suffers from.
+//! Combines the matches from several logs into a ranked list of causes.
+//!
+//! An error that is followed by a success counts as resolved. Errors about a storage rank above errors about other
+//! hosts, and an error about an unrelated host is never the leading cause.
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{Form, Heard, Log, Sighting};
-use super::meaning::{Meaning, bearing, is_over, meaning};
-use super::order::superseded;
-use super::party::{Bearing, Places};
-use super::remark::{notes, unnamed};
+use super::chronology::mark_outdated;
+use super::evidence::{DatedLog, Form, Log, Sighting};
+use super::line_subject::{Relevance, StorageHosts};
+use super::meaning::{Meaning, interpret, is_resolved, relevance};
+use super::outcome::{healthy_or_unknown, log_caveats};
+use super::ranking::{Clue, CluesByCause, Ranking};
 use super::suspect::Suspect;
-use super::tally::{Ranked, Seen, Tallies};
 
-/// The most notes on who else is spoken of.
-const ELSE: usize = 3;
+const MAX_OTHER_HOST_NOTES: usize = 3;
 
-/// What logs say.
+/// The causes found in a set of logs.
 pub(super) struct Judgement {
-    /// The cause that leads.
+    /// The most likely cause.
     pub(super) leading: Suspect,
-    /// What else speaks from them, the likeliest first.
+    /// Other possible causes, most likely first.
     pub(super) others: Vec<Suspect>,
-    /// What was wrong and no longer is.
-    pub(super) over: Vec<Suspect>,
-    /// What does not fit together.
+    /// Earlier problems that no longer occur.
+    pub(super) resolved: Vec<Suspect>,
+    /// Caveats to show with the result.
     pub(super) notes: Vec<String>,
 }
 
-/// Returns what logs say, where storages are at known places.
-pub(super) fn judged(heard: &[Heard<'_>], places: &Places) -> Judgement {
-    let (heard, of_order) = superseded(heard, places);
-    let mut standing = Tallies::default();
-    let mut over = Tallies::default();
-    let mut is_open = false;
-    for (index, Heard { log, is_past, is_reached_since }) in heard.iter().enumerate() {
+/// Ranks the causes that `logs` point to. `hosts` tells the storages apart from other hosts.
+pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgement {
+    let (logs, chronology_notes) = mark_outdated(logs, hosts);
+    let mut active = CluesByCause::default();
+    let mut resolved = CluesByCause::default();
+    let mut has_undated_error = false;
+    for (index, DatedLog { log, is_outdated, has_later_success }) in logs.iter().enumerate() {
         for sighting in &log.sightings {
-            let Some(mut meaning) = meaning(log, sighting, places) else { continue };
-            let is_refuted = *is_reached_since && meaning.cause.is_of_the_way();
-            let is_over = if *is_past || is_refuted { Some(true) } else { is_over(log, sighting, meaning.cause) };
-            if is_over.is_none() {
-                // It may be over, so it must not lead.
-                is_open = true;
-                meaning = Meaning { confidence: Confidence::Possible, bearing: Bearing::Stranger, ..meaning };
+            let Some(mut meaning) = interpret(log, sighting, hosts) else { continue };
+            let is_refuted = *has_later_success && meaning.cause.is_connection_failure();
+            let is_resolved =
+                if *is_outdated || is_refuted { Some(true) } else { is_resolved(log, sighting, meaning.cause) };
+            if is_resolved.is_none() {
+                // The error may already be resolved. Give it the lowest rank, so that it cannot be the leading cause.
+                has_undated_error = true;
+                meaning = Meaning { confidence: Confidence::Possible, relevance: Relevance::Unrelated, ..meaning };
             }
-            let side = if is_over == Some(true) { &mut over } else { &mut standing };
-            side.add(Seen { index, log, sighting, meaning });
+            let clues = if is_resolved == Some(true) { &mut resolved } else { &mut active };
+            clues.add(Clue { index, log, sighting, meaning });
         }
     }
-    let mut over = over.ranked().suspects;
-    over.retain(|suspect: &Suspect| !standing.has(suspect.cause));
-    let Ranked { mut suspects, has_own, notes: of_rank } = standing.ranked();
-    let present: Vec<&Log> = heard.iter().filter(|heard| !heard.is_past).map(|heard| heard.log).collect();
-    let mut notes = notes(&present, &suspects);
-    notes.extend(of_order.into_iter().chain(of_rank).chain(strangers(&present, places)));
-    let leading = if has_own { suspects.remove(0) } else { unnamed(&present, &over, is_open) };
+    let mut resolved = resolved.rank().suspects;
+    resolved.retain(|suspect: &Suspect| !active.has(suspect.cause));
+    let Ranking { mut suspects, has_relevant_cause, notes: ranking_notes } = active.rank();
+
+    let current_logs: Vec<&Log> = logs.iter().filter(|dated| !dated.is_outdated).map(|dated| dated.log).collect();
+    let mut notes = log_caveats(&current_logs, &suspects);
+    notes.extend(chronology_notes.into_iter().chain(ranking_notes).chain(other_host_notes(&current_logs, hosts)));
+    let leading = if has_relevant_cause {
+        suspects.remove(0)
+    } else {
+        healthy_or_unknown(&current_logs, &resolved, has_undated_error)
+    };
     if leading.cause == Cause::CannotTell {
-        notes.extend(looks(&present));
+        notes.extend(investigation_notes(&current_logs));
     }
-    Judgement { leading, others: suspects, over, notes }
+    Judgement { leading, others: suspects, resolved, notes }
 }
 
 /// Returns every sighting with its log.
@@ -63,36 +70,36 @@ fn sightings<'a>(logs: &[&'a Log]) -> impl Iterator<Item = (&'a Log, &'a Sightin
     logs.iter().flat_map(|log| log.sightings.iter().map(|sighting| (*log, sighting)))
 }
 
-/// Says where to look, line by line, when nothing tells the cause.
-fn looks(logs: &[&Log]) -> Vec<String> {
-    let mut told: Vec<&str> = Vec::new();
+/// Returns the advice of the matched signatures on where to investigate, without duplicates.
+fn investigation_notes(logs: &[&Log]) -> Vec<String> {
+    let mut seen: Vec<&str> = Vec::new();
     let mut notes = Vec::new();
     for (log, sighting) in sightings(logs) {
-        if let Some(look) = sighting.signature.look.filter(|look| !told.contains(look)) {
-            told.push(look);
-            notes.push(format!("`{}`, line {}: {look}", log.name, sighting.lines[0].number));
+        if let Some(advice) = sighting.signature.look.filter(|advice| !seen.contains(advice)) {
+            seen.push(advice);
+            notes.push(format!("`{}`, line {}: {advice}", log.name, sighting.lines[0].number));
         }
     }
     notes
 }
 
-/// Says of whom lines speak that are no storage, and do not count against one.
-fn strangers(logs: &[&Log], places: &Places) -> Vec<String> {
+/// Returns notes about errors that were ignored because they concern a host other than a storage.
+fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
     let mut notes: Vec<String> = Vec::new();
     for (log, sighting) in sightings(logs) {
-        let host = sighting.whose.host();
-        let whose = match bearing(log, sighting, places) {
-            Bearing::Storage => continue,
-            Bearing::Party(party) => {
+        let host = sighting.subject.host();
+        let subject = match relevance(log, sighting, hosts) {
+            Relevance::Storage => continue,
+            Relevance::Service(service) => {
                 let host = host.map(|host| format!(" at `{host}`")).unwrap_or_default();
-                format!("{}{host}, which is not a backup storage", party.name)
+                format!("{}{host}, which is not a backup storage", service.name)
             }
-            Bearing::Stranger => format!("`{}`, which is not a storage of the cluster", host.unwrap_or_default()),
+            Relevance::Unrelated => format!("`{}`, which is not a storage of the cluster", host.unwrap_or_default()),
         };
         let has_numbers = log.about.form != Form::State;
         let line = if has_numbers { format!(", line {},", sighting.lines[0].number) } else { String::new() };
-        let note = format!("`{}`{line} is about {whose}: ignored", log.name);
-        if notes.len() < ELSE && !notes.contains(&note) {
+        let note = format!("`{}`{line} is about {subject}: ignored", log.name);
+        if notes.len() < MAX_OTHER_HOST_NOTES && !notes.contains(&note) {
             notes.push(note);
         }
     }

@@ -1,17 +1,19 @@
-//! A whole log as it may be handed on: line by line in UTF-8, colours off, secrets masked. Keeps the end of one
-//! unfinished line, however long the log is. What is saved so is what a diagnosis of the saved evidence reads.
+//! Masks the secrets in a log so that it can be saved and diagnosed later.
+//!
+//! The log is streamed line by line, so memory use does not grow with its size. The output is UTF-8 without terminal
+//! colour codes.
 
-use super::lines::{Lines, readable};
+use super::line_decoder::{LineDecoder, truncate_overlong};
 use crate::redact::line::{Before, bare};
 
 #[cfg(test)]
-mod laws;
+mod properties;
 
 /// Masks one log.
 pub struct Masker {
-    lines: Lines,
-    /// What the lines before say.
-    before: Before,
+    lines: LineDecoder,
+    /// Remembers earlier lines, because a secret can span several.
+    redactor: Before,
 }
 
 impl Default for Masker {
@@ -21,35 +23,34 @@ impl Default for Masker {
 }
 
 impl Masker {
-    /// Returns a masker of a log that starts.
+    /// Creates a masker for a new log.
     pub fn new() -> Self {
-        Self { lines: Lines::new(false), before: Before::default() }
+        Self { lines: LineDecoder::new(false), redactor: Before::default() }
     }
 
-    /// Returns the masker for a log that may have been pasted.
+    /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
     pub fn pasted(self) -> Self {
-        Self { lines: Lines::new(true), ..self }
+        Self { lines: LineDecoder::new(true), ..self }
     }
 
-    /// Returns the lines that end in a block.
+    /// Consumes the next block of the log and returns the lines that it completes, masked.
     pub fn feed(&mut self, block: &[u8]) -> Vec<u8> {
         let lines = self.lines.feed(block);
-        self.masked(&lines)
+        self.mask_lines(&lines)
     }
 
-    /// Returns the last line, where no break ended it.
+    /// Returns the remaining buffered input, masked.
     pub fn finish(mut self) -> Vec<u8> {
-        let rest = std::mem::replace(&mut self.lines, Lines::new(false)).finish();
-        self.masked(&rest)
+        let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
+        self.mask_lines(&rest)
     }
 
-    /// Masks lines.
-    fn masked(&mut self, lines: &[u8]) -> Vec<u8> {
+    fn mask_lines(&mut self, lines: &[u8]) -> Vec<u8> {
         let mut out = Vec::with_capacity(lines.len());
         for line in lines.split_inclusive(|byte| *byte == b'\n') {
             let text = line.strip_suffix(b"\n").unwrap_or(line);
-            out.extend(self.before.line(&bare(&readable(text))).into_bytes());
+            out.extend(self.redactor.line(&bare(&truncate_overlong(text))).into_bytes());
             out.extend(&line[text.len()..]);
         }
         out
@@ -58,11 +59,11 @@ impl Masker {
 
 #[cfg(test)]
 mod tests {
-    use super::super::lines::LINE_MAX;
+    use super::super::line_decoder::LINE_MAX;
     use super::*;
 
-    /// Returns a log masked in blocks of a size.
-    fn masked(log: &[u8], size: usize) -> String {
+    /// Masks `log`, feeding it in blocks of `size` bytes.
+    fn mask_in_blocks(log: &[u8], size: usize) -> String {
         let mut masker = Masker::new();
         let mut out: Vec<u8> = log.chunks(size).flat_map(|block| masker.feed(block)).collect();
         out.extend(masker.finish());
@@ -70,38 +71,38 @@ mod tests {
     }
 
     #[test]
-    fn keeps_every_line_and_no_secret_however_it_is_cut() {
+    fn masks_secrets_and_keeps_all_lines_for_any_block_size() {
         let log = b"one\n\n{\"secretKey\\\": \\\"sesame-street\\\"}\n\xff MYSQL_PWD=sesame-street\r\nlast";
         for size in [1, 2, 5, 1000] {
-            let text = masked(log, size);
+            let text = mask_in_blocks(log, size);
             assert!(!text.contains("sesame"), "{text}");
             assert_eq!((text.lines().count(), text.lines().last()), (5, Some("last")), "{text}");
         }
     }
 
     #[test]
-    fn hides_a_private_key_of_many_lines_and_what_follows_it_not() {
+    fn masks_a_multiline_private_key_but_not_the_text_after_it() {
         let log = b"one\n-----BEGIN EC PRIVATE KEY-----\nsesame\nse==\n-----END EC PRIVATE KEY-----\ntwo";
         let text = "one\n-----BEGIN EC PRIVATE KEY-----\n***\n***\n-----END EC PRIVATE KEY-----\ntwo";
         for size in [1, 7, 1000] {
-            assert_eq!(masked(log, size), text);
+            assert_eq!(mask_in_blocks(log, size), text);
         }
     }
 
     #[test]
-    fn keeps_a_line_without_end_whole() {
+    fn keeps_a_long_line_that_spans_many_blocks() {
         let log = [b"a ".repeat(100_000), b"MYSQL_PWD=sesame x\nnext\n".to_vec()].concat();
-        let want = format!("{}MYSQL_PWD=*** x\nnext\n", "a ".repeat(100_000));
+        let expected = format!("{}MYSQL_PWD=*** x\nnext\n", "a ".repeat(100_000));
         for size in [999, 70_000, 1 << 20] {
-            assert!(masked(&log, size) == want, "{size}");
+            assert!(mask_in_blocks(&log, size) == expected, "{size}");
         }
     }
 
     #[test]
-    fn of_a_line_that_is_too_long_the_start_is_kept_and_no_part_of_a_secret() {
+    fn truncates_an_overlong_line_before_its_secret() {
         let log = [b"a b password=".to_vec(), b"x".repeat(LINE_MAX), b" y\nnext".to_vec()].concat();
         for size in [4096, 1 << 20] {
-            assert_eq!(masked(&log, size), "a b \u{2026}\nnext");
+            assert_eq!(mask_in_blocks(&log, size), "a b \u{2026}\nnext");
         }
     }
 }

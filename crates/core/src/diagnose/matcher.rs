@@ -1,35 +1,35 @@
-//! The table, compiled: every text of it is looked for at once. Finds the lines of a block that may say something, and
-//! tells what one line says. Must never decide what follows from several lines.
+//! Matches log lines against the table of signatures (known message patterns), searching for all phrases in one pass.
+//!
+//! Each line is matched on its own. The `judge` module combines the results.
 
 use std::sync::LazyLock;
 
 use aho_corasick::{AhoCorasick, AhoCorasickKind, Input, MatchKind};
 
 use super::cause::Confidence;
-use super::line::without_names;
-use super::origin::without_origin;
-use super::party::PARTIES;
+use super::line_subject::SERVICES;
+use super::line_text::without_names;
+use super::log_metadata::strip_metadata;
 use super::signature::{Says, Signature, texts};
-use super::table::SIGNATURES;
+use super::signature_table::SIGNATURES;
 
-/// What uploads say when a part of them is done: the collector's first, then the backup's. Looked for by itself: a log may
-/// consist of nothing else.
+/// Phrases that report a successful upload: the first for binlogs, the others for backups.
+/// They have their own automaton, because a log may consist almost entirely of them.
 const PROGRESS: [&str; 3] = ["successfully wrote binlog file", "successfully uploaded chunk", "upload completed"];
-/// What stands before a code.
+/// The text before an error code in AWS CLI output.
 const BEFORE_CODE: &str = "error occurred (";
-/// The fewest characters of a code by which it is known.
+/// The minimum length at which a truncated error code is recognized.
 const CODE_MIN: usize = 6;
 
-/// The compiled table.
 static MATCHER: LazyLock<Matcher> = LazyLock::new(Matcher::compile);
 
-/// The compiled table.
+/// The signature table, compiled into Aho-Corasick automata.
 pub(super) struct Matcher {
-    /// Looks for texts of which a line needs one.
+    /// Finds candidate lines: those with an `any` phrase of some signature.
     triggers: AhoCorasick,
-    /// Looks for what uploads say.
+    /// Finds the `PROGRESS` phrases.
     progress: AhoCorasick,
-    /// Looks for every text.
+    /// Finds every phrase. Its pattern ids are indices into `texts`.
     all: AhoCorasick,
     texts: Vec<&'static str>,
 }
@@ -43,12 +43,12 @@ impl Matcher {
     /// Compiles the table.
     fn compile() -> Self {
         let of_rows = SIGNATURES.iter().flat_map(|row| [row.any, row.with, row.without]).flat_map(texts);
-        // Whom a line is about is told by texts, too, which must not be broken.
-        let of_parties = PARTIES.iter().flat_map(|party| party.words.split('|'));
+        // Include the phrases that identify other services, so that `crosses` can rejoin them in wrapped lines.
+        let of_parties = SERVICES.iter().flat_map(|service| service.words.split('|'));
         let mut all: Vec<&str> = of_rows.chain(of_parties).collect();
         all.sort_unstable();
         all.dedup();
-        // Who only ever says nothing needs no look at the line.
+        // Signatures that only suppress other matches do not make a line a candidate.
         let triggers = SIGNATURES.iter().filter(|row| row.says != Says::Nothing).flat_map(|row| texts(row.any));
         Self {
             triggers: automaton(triggers, AhoCorasickKind::DFA),
@@ -58,12 +58,12 @@ impl Matcher {
         }
     }
 
-    /// Returns where, from an offset on, the next text stands of which a line needs one.
+    /// Returns the offset of the next trigger phrase at or after `from`.
     pub(super) fn next(&self, block: &[u8], from: usize) -> Option<usize> {
         self.triggers.find(Input::new(block).span(from..block.len())).map(|found| found.start())
     }
 
-    /// Returns where the first and the last text stand that say that something was uploaded: a binlog, a part of a backup.
+    /// Returns the offsets of the first and last upload message, for binlogs and then for backup chunks.
     pub(super) fn progress(&self, block: &[u8]) -> [Option<[usize; 2]>; 2] {
         let mut found: [Option<[usize; 2]>; 2] = [None; 2];
         for text in self.progress.find_iter(block) {
@@ -73,16 +73,16 @@ impl Matcher {
         found
     }
 
-    /// Returns whether a text of the table begins in one part of a line and ends in the next.
+    /// Joins two parts of a line with `between`, and returns whether a known phrase spans the join.
     pub(super) fn crosses(&self, [one, between, next]: [&str; 3]) -> bool {
         let line = format!("{one}{between}{next}");
         let mut found = self.all.find_overlapping_iter(&line);
         found.any(|text| text.start() < one.len() && text.end() > one.len())
     }
 
-    /// Returns the rows that a line matches; none where it is known to say nothing.
+    /// Returns the signatures that a line matches, or none if the line is a known false alarm.
     pub(super) fn rows(&self, line: &str) -> Vec<&'static Signature> {
-        let found = without_names(&without_origin(line));
+        let found = without_names(&strip_metadata(line));
         let has: Vec<&str> =
             self.all.find_overlapping_iter(&found).map(|found| self.texts[found.pattern().as_usize()]).collect();
         let one_of = |list| texts(list).any(|text| has.contains(&text));
@@ -100,8 +100,8 @@ impl Matcher {
     }
 }
 
-/// Returns the row of the one cause whose codes start as that of a line that ends too soon, as `--limit-bytes` and terminals leave
-/// it: `An error occurred (SignatureDoesN`.
+/// Returns the only signature that fits a truncated error code, as in `An error occurred (SignatureDoesN`.
+/// Terminals and `--limit-bytes` cut lines this way.
 fn cut_code(line: &str) -> Option<&'static Signature> {
     let (_, code) = line.rsplit_once(BEFORE_CODE)?;
     let code = code.trim_end_matches(['.', '…']).to_ascii_lowercase();
@@ -114,8 +114,8 @@ fn cut_code(line: &str) -> Option<&'static Signature> {
     next().filter(|_| next().is_none())
 }
 
-/// Returns what looks for texts at once, without regard to case: through every line by a full table, through the few in which
-/// something was found by what is built sooner.
+/// Builds a case-insensitive automaton. A DFA searches faster and suits whole logs. An NFA builds faster and suits
+/// the few candidate lines.
 fn automaton<'a>(texts: impl Iterator<Item = &'a str>, kind: AhoCorasickKind) -> AhoCorasick {
     AhoCorasick::builder()
         .ascii_case_insensitive(true)

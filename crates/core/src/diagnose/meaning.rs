@@ -1,5 +1,5 @@
-//! One sighting in its log → the cause that it names, what it is worth there, and whom it is about. Comes before causes are
-//! weighed. A line about who is no storage must never be worth as much as one about a storage.
+//! Interprets a sighting (a group of matching lines) in the context of its log: which cause it points to, with what
+//! confidence, and whether a later line shows that the problem is resolved.
 
 use std::sync::LazyLock;
 
@@ -7,97 +7,104 @@ use jiff::SignedDuration;
 use regex::Regex;
 
 use super::cause::{Cause, Confidence, Side};
+use super::chronology::SUPERSEDE_AFTER;
 use super::evidence::{Form, Line, Log, Sighting};
-use super::line::regex;
-use super::order::LATER;
-use super::party::{Bearing, Places};
-use super::probe::{at_most, is_probe};
+use super::line_subject::{Relevance, StorageHosts};
+use super::line_text::regex;
+use super::probe::{is_probe, max_confidence};
 use super::signature::Says;
 
-/// The number of a part of an upload, as URLs and xbcloud write it; the end of an upload.
-static PART: LazyLock<Regex> = LazyLock::new(|| regex(r"(?i)partNumber=(\d+)|\.(\d{20})\b|CompleteMultipartUpload"));
+/// Matches the part number of an upload, in a URL or in xbcloud's format, or the request that completes an upload.
+static UPLOAD_PART: LazyLock<Regex> =
+    LazyLock::new(|| regex(r"(?i)partNumber=(\d+)|\.(\d{20})\b|CompleteMultipartUpload"));
 
-/// The row of an upload that came to next to nothing.
-const EMPTY: &str = "empty-backup";
-/// Words of clients that the pods of backups do not run, but for `mc` in old versions; the last are those of restic.
-const TYPED: &str = "mc: <|curl: (|* connect to|* Failed to connect|s3cmd|rclone|s5cmd|unable to open config file";
-/// How many lines behind a typed command its error stands.
-const ANSWER: u64 = 4;
+/// The id of the signature for a nearly empty backup.
+const EMPTY_BACKUP_SIGNATURE: &str = "empty-backup";
+/// Phrases of clients that backup pods do not run (except `mc` in old operator versions). The last one is restic's.
+const MANUAL_CLIENT_PHRASES: &str =
+    "mc: <|curl: (|* connect to|* Failed to connect|s3cmd|rclone|s5cmd|unable to open config file";
+/// The maximum number of lines between a command and its error.
+const MAX_COMMAND_DISTANCE: u64 = 4;
 
-/// What a sighting names.
+/// The interpretation of a sighting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Meaning {
-    /// The cause.
     pub(super) cause: Cause,
-    /// What it is worth.
     pub(super) confidence: Confidence,
-    /// Whom it is about.
-    pub(super) bearing: Bearing,
+    /// Whether the lines concern a storage or another host.
+    pub(super) relevance: Relevance,
 }
 
-/// Returns what a sighting names in its log; `None` where it names no cause, or is about who is not needed for a backup.
-pub(super) fn meaning(log: &Log, sighting: &Sighting, places: &Places) -> Option<Meaning> {
+/// Interprets a sighting. Returns `None` if it shows no cause, or concerns a service that backups do not need.
+pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Option<Meaning> {
     let (cause, confidence) = match sighting.signature.says {
-        Says::Cause(cause, confidence) => in_log(log, sighting, (cause, confidence)),
-        // xbcloud asks for the bucket's own host first; only where the other way fails too has the endpoint no address.
-        Says::BucketHost if is_nameless(log) => (Cause::DnsFailure, Confidence::Likely),
-        Says::HungUp if !took_parts(log, sighting) => (Cause::EndpointUnreachable, Confidence::Likely),
+        Says::Cause(cause, confidence) => adjust_for_log(log, sighting, cause, confidence),
+        // xbcloud tries `bucket.host` first. It is only a DNS failure if path-style access fails too.
+        Says::BucketHost if is_endpoint_unresolvable(log) => (Cause::DnsFailure, Confidence::Likely),
+        Says::HungUp if !accepted_earlier_parts(log, sighting) => (Cause::EndpointUnreachable, Confidence::Likely),
         _ => return None,
     };
-    // A person may have another way to the storage than the pods, and another key.
-    let is_own = (cause.is_of_the_way() || cause.is_of_keys()) && is_typed(log, sighting);
-    let most = if is_own { Confidence::Possible } else { at_most(log, cause) };
-    let most = log.about.at_most.unwrap_or(Confidence::Certain).min(most);
-    let confidence = most.min(confidence);
-    match bearing(log, sighting, places) {
-        bearing @ Bearing::Stranger => Some(Meaning { cause, confidence: Confidence::Possible, bearing }),
-        bearing @ Bearing::Party(party) => {
-            party.means.map(|cause| Meaning { cause, confidence: Confidence::Likely.min(confidence), bearing })
+    // A user's command may use another network path and another key than the pods.
+    let may_affect_only_user =
+        (cause.is_connection_failure() || cause.is_credential_failure()) && is_from_manual_command(log, sighting);
+    let limit = if may_affect_only_user { Confidence::Possible } else { max_confidence(log, cause) };
+    let limit = log.about.at_most.unwrap_or(Confidence::Certain).min(limit);
+    let confidence = limit.min(confidence);
+    match relevance(log, sighting, hosts) {
+        relevance @ Relevance::Unrelated => Some(Meaning { cause, confidence: Confidence::Possible, relevance }),
+        relevance @ Relevance::Service(service) => {
+            service.cause.map(|cause| Meaning { cause, confidence: Confidence::Likely.min(confidence), relevance })
         }
-        bearing @ Bearing::Storage => Some(Meaning { cause, confidence, bearing }),
+        relevance @ Relevance::Storage => Some(Meaning { cause, confidence, relevance }),
     }
 }
 
-/// Returns whom a sighting is about, where it blames a storage: what a probe says is about the place that it asked, and what
-/// blames the cluster or the database is about these.
-pub(super) fn bearing(log: &Log, sighting: &Sighting, places: &Places) -> Bearing {
+/// Returns whether a storage error really concerns a storage, judging by the host that it mentions.
+/// Probes and errors of the cluster or the database always get the highest relevance.
+pub(super) fn relevance(log: &Log, sighting: &Sighting, hosts: &StorageHosts) -> Relevance {
     let blames_storage = match sighting.signature.says {
         Says::Cause(cause, _) => cause.side() == Side::Storage,
         says => says == Says::HungUp,
     };
-    if blames_storage && !is_probe(&log.name) { places.bearing(&sighting.whose) } else { Bearing::Storage }
+    if blames_storage && !is_probe(&log.name) { hosts.relevance(&sighting.subject) } else { Relevance::Storage }
 }
 
-/// Returns whether pods do not say it, which may have another way to the storage: a probe does, or whoever typed a command.
+/// Returns whether the lines come from a probe or a manual command instead of a pod.
 pub(super) fn is_from_outside(log: &Log, sighting: &Sighting) -> bool {
-    is_probe(&log.name) || is_typed(log, sighting)
+    is_probe(&log.name) || is_from_manual_command(log, sighting)
 }
 
-/// Returns whether a client says it that a person started: the command before it tells, else the client.
-fn is_typed(log: &Log, sighting: &Sighting) -> bool {
+/// Returns whether the lines are output of a command that a user ran, judging by the nearest command line or else by
+/// the client.
+fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
     let commands = log.sightings.iter().filter(|other| matches!(other.signature.says, Says::Typed | Says::Scripted));
     let commands: Vec<(u64, Says)> =
         commands.flat_map(|other| other.lines.iter().map(|line| (line.number, other.signature.says))).collect();
-    let is_of_person = |line: &Line| {
-        let apart = |at: u64| line.number.abs_diff(at);
-        match commands.iter().filter(|(at, _)| apart(*at) <= ANSWER).min_by_key(|(at, _)| apart(*at)) {
+    let is_manual = |line: &Line| {
+        let distance = |position: u64| line.number.abs_diff(position);
+        match commands
+            .iter()
+            .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE)
+            .min_by_key(|(position, _)| distance(*position))
+        {
             Some((_, says)) => *says == Says::Typed && sighting.at.is_none(),
-            None => TYPED.split('|').any(|words| line.text.contains(words)),
+            None => MANUAL_CLIENT_PHRASES.split('|').any(|phrase| line.text.contains(phrase)),
         }
     };
-    log.about.form == Form::Given && sighting.lines.iter().all(is_of_person)
+    log.about.form == Form::Given && sighting.lines.iter().all(is_manual)
 }
 
-/// Returns what a row says in the log where it was seen: of a full disk a probe hears from the server alone, what was uploaded to
-/// S3 was no longer on its way to a volume (docs/operator.md 12.23), and a key that signed before may sign now, past a proxy or by
-/// another clock.
-fn in_log(log: &Log, sighting: &Sighting, (cause, confidence): (Cause, Confidence)) -> (Cause, Confidence) {
-    let is_before = |at: u64| (1..=sighting.last).contains(&at);
+/// Adjusts the cause and confidence of a signature to the log in which it matched.
+fn adjust_for_log(log: &Log, sighting: &Sighting, cause: Cause, confidence: Confidence) -> (Cause, Confidence) {
+    let is_before = |position: u64| (1..=sighting.last).contains(&position);
     match cause {
+        // A probe writes to no volume, so the full disk is the server's.
         Cause::BufferFull if is_probe(&log.name) => (Cause::StorageFull, confidence.min(Confidence::Likely)),
-        Cause::BufferFull if sighting.signature.id == EMPTY && log.progress_at > 0 => {
+        // Chunks were uploaded to S3, so this backup did not use a volume (docs/operator.md 12.23).
+        Cause::BufferFull if sighting.signature.id == EMPTY_BACKUP_SIGNATURE && log.progress_at > 0 => {
             (Cause::DatabaseSide, Confidence::Possible)
         }
+        // The key worked earlier in this log, so a proxy or a clock may be at fault.
         Cause::SecretKeyWrong if is_before(log.progress_at) || is_before(log.binlog_at) => {
             (cause, Confidence::Possible)
         }
@@ -105,62 +112,75 @@ fn in_log(log: &Log, sighting: &Sighting, (cause, confidence): (Cause, Confidenc
     }
 }
 
-/// Returns whether a log in which the bucket's own host has no address says of no other way that it went further.
-fn is_nameless(log: &Log) -> bool {
+/// Returns whether xbcloud's connection check failed and no line shows that the endpoint's name resolved.
+fn is_endpoint_unresolvable(log: &Log) -> bool {
     let is_probe_failed = log.sightings.iter().any(|sighting| sighting.signature.id == "xbcloud-probe");
-    let further = |sighting: &Sighting| match sighting.signature.says {
+    let got_past_dns = |sighting: &Sighting| match sighting.signature.says {
         Says::Cause(cause, _) => {
             cause.side() == Side::Storage && sighting.signature.id != "aws-connect" && cause != Cause::DnsFailure
         }
         Says::Succeeded => true,
         _ => false,
     };
-    is_probe_failed && log.progress_at == 0 && !log.sightings.iter().any(further)
+    is_probe_failed && log.progress_at == 0 && !log.sightings.iter().any(got_past_dns)
 }
 
-/// Returns whether the storage took parts of an upload before a connection broke: then it is not dead.
-fn took_parts(log: &Log, sighting: &Sighting) -> bool {
-    let uploaded = if sighting.is_of_collector { log.binlog_at } else { log.progress_at };
+/// Returns whether the storage accepted parts of an upload before the connection broke, which shows that it is up.
+fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
+    let uploaded = if sighting.is_from_collector { log.binlog_at } else { log.progress_at };
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
         (None, Some(number)) => number.as_str().bytes().any(|digit| digit != b'0'),
         (None, None) => true,
     };
     let mut lines = log.sightings.iter().flat_map(|sighting| &sighting.lines);
-    (1..=sighting.last).contains(&uploaded) || lines.any(|line| PART.captures(&line.text).is_some_and(is_later_part))
+    (1..=sighting.last).contains(&uploaded)
+        || lines.any(|line| UPLOAD_PART.captures(&line.text).is_some_and(is_later_part))
 }
 
-/// Returns whether the collector of binlogs fails at the end of a log.
+/// Returns whether the binlog collector logged an error after its last upload.
 pub(super) fn collector_fails(log: &Log) -> bool {
-    let is_trouble = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp | Says::HungUp);
-    let mut own = log.sightings.iter().filter(|sighting| sighting.is_of_collector);
-    own.any(|sighting| is_trouble(sighting.signature.says) && sighting.last > log.binlog_at)
+    let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp | Says::HungUp);
+    let mut collector_sightings = log.sightings.iter().filter(|sighting| sighting.is_from_collector);
+    collector_sightings.any(|sighting| is_error(sighting.signature.says) && sighting.last > log.binlog_at)
 }
 
-/// Returns whether what a log says of a cause is over at its end; `None` where another pod succeeded and no times tell when.
-pub(super) fn is_over(log: &Log, sighting: &Sighting, cause: Cause) -> Option<bool> {
-    let of = |says: Says| log.sightings.iter().filter(move |other| other.signature.says == says);
-    let later: Vec<Option<bool>> = of(Says::Succeeded).map(|other| is_later(other, sighting)).collect();
+/// Returns whether a later success in the log resolves the error.
+/// Returns `None` if another pod succeeded and the order of the two events is unknown.
+pub(super) fn is_resolved(log: &Log, sighting: &Sighting, cause: Cause) -> Option<bool> {
+    let sightings_of = |says: Says| log.sightings.iter().filter(move |other| other.signature.says == says);
+    let later: Vec<Option<bool>> = sightings_of(Says::Succeeded).map(|other| is_later(other, sighting)).collect();
     let has_succeeded = later.contains(&Some(true));
-    let is_of_storage = cause.side() == Side::Storage;
-    if sighting.is_of_collector {
-        let went_on = log.binlog_at > sighting.last && is_of_storage;
-        return Some(went_on || (cause.is_of_the_way() && has_succeeded));
+    let is_storage_error = cause.side() == Side::Storage;
+    if sighting.is_from_collector {
+        let uploads_resumed = log.binlog_at > sighting.last && is_storage_error;
+        return Some(uploads_resumed || (cause.is_connection_failure() && has_succeeded));
     }
-    let gave_up = of(Says::GaveUp).map(|other| other.last).max();
-    let went_on = is_of_storage && log.progress_at > sighting.last && gave_up.is_none_or(|at| at < sighting.last);
-    let is_own = log.uploader == sighting.writer;
-    let is_untold = later.contains(&None) || (went_on && !is_own);
-    if has_succeeded || (went_on && is_own) { Some(true) } else { (!is_untold).then_some(false) }
+    let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
+    let uploads_resumed =
+        is_storage_error && log.progress_at > sighting.last && gave_up.is_none_or(|position| position < sighting.last);
+    let is_same_pod = log.uploader == sighting.writer;
+    let is_order_unknown = later.contains(&None) || (uploads_resumed && !is_same_pod);
+    if has_succeeded || (uploads_resumed && is_same_pod) {
+        Some(true)
+    } else if is_order_unknown {
+        None
+    } else {
+        Some(false)
+    }
 }
 
-/// Returns whether the last line of a sighting is later than that of another in the same log: by their times, where both
-/// have one and these differ, since logs are sorted and put together in any order; else as they stand there. Lines of several pods
-/// stand in no order, and those that run side by side may go different ways.
-fn is_later(one: &Sighting, other: &Sighting) -> Option<bool> {
-    let is_own = one.writer == other.writer;
-    let times = one.at.zip(other.at).filter(|(one, other)| one.is_zoned == other.is_zoned && one.at != other.at);
-    let Some((at, before)) = times else { return is_own.then_some(one.last > other.last) };
-    let is_later = at.is_after(before, SignedDuration::ZERO);
-    (is_own || !is_later || at.is_after(before, LATER)).then_some(is_later)
+/// Returns whether `sighting` ends after `other`, or `None` if that is unknown.
+///
+/// Timestamps take precedence over line order, because logs get sorted and concatenated. Between different pods, line
+/// order means nothing, and a short time gap is not enough: pods that run in parallel can have different outcomes.
+fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
+    let is_same_pod = sighting.writer == other.writer;
+    let times = sighting
+        .at
+        .zip(other.at)
+        .filter(|(sighting, other)| sighting.is_zoned == other.is_zoned && sighting.at != other.at);
+    let Some((time, other_time)) = times else { return is_same_pod.then_some(sighting.last > other.last) };
+    let is_later = time.is_after(other_time, SignedDuration::ZERO);
+    (is_same_pod || !is_later || time.is_after(other_time, SUPERSEDE_AFTER)).then_some(is_later)
 }

@@ -1,50 +1,54 @@
-//! The room of diagnosis: evidence → one cause with its confidence and the lines it rests on, and what it calls for.
-//! Comes before [`crate::plan`], which it never names. Must know no cluster, no network and no clock, and must never let a
-//! wrong key look like a dead storage.
+//! Finds out why backups fail.
+//!
+//! The caller collects [`Evidence`]: logs read with a [`Scanner`], probes of the storages, and Kubernetes objects.
+//! [`diagnose`] returns the most likely [`Cause`], a confidence, and the log lines that support it. The cause
+//! determines the remedy, so a wrong key must not be mistaken for an unreachable storage.
+//!
+//! This module does no I/O and does not depend on [`crate::plan`].
 
 mod cause;
+mod chronology;
 pub mod clock;
 mod diagnosis;
 mod evidence;
+mod failure_context;
 mod history;
 mod judge;
-#[cfg(test)]
-mod laws;
-mod line;
-mod lines;
+mod line_decoder;
+mod line_subject;
+mod line_text;
+mod log_metadata;
+mod log_selection;
+mod log_time;
 mod masker;
 mod matcher;
 mod meaning;
 mod object_logs;
 mod observed;
 mod obstacle;
-mod order;
-mod origin;
-mod party;
+mod outcome;
 mod paste;
 mod probe;
-mod remark;
-mod scan;
+mod probe_comparison;
+#[cfg(test)]
+mod properties;
+mod ranking;
+mod redact_object;
+mod scanner;
 mod signature;
-mod site;
-mod stamp;
+mod signature_table;
 mod suspect;
-mod table;
-mod tally;
 #[cfg(test)]
 mod tests;
-mod vantage;
-mod veil;
-mod wanted;
 
 pub use cause::{Cause, Confidence, Remedy, Side};
 pub use diagnosis::{Diagnosis, Elsewhere, diagnose, failing_storage};
 pub use evidence::{About, Evidence, Form, Log, Role, Spoken};
+pub use failure_context::{Going, Good, Since, Site};
+pub use log_selection::OperatorLines;
 pub use masker::Masker;
 pub use observed::{BACKUPS, Observed, Snapshot, Unseen};
 pub use probe::{PROBE, is_probe, lines_of_trouble, probe_of, probed_log};
-pub use scan::Scanner;
-pub use site::{Going, Good, Since, Site};
+pub use probe_comparison::{Contradiction, Mismatch, PlaceSeen};
+pub use scanner::Scanner;
 pub use suspect::{Cite, Suspect};
-pub use vantage::{Contradiction, Mismatch, PlaceSeen};
-pub use wanted::OperatorLines;

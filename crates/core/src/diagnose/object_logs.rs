@@ -1,105 +1,112 @@
-//! What objects say, as logs: how a Backup ended, why a pod is not placed, what an event warns of. A state is known by its row of
-//! the table; the messages of programs are read by the table as any other log.
+//! Converts the status of Kubernetes objects (Backups, Jobs, pods, events) into small logs, so that the diagnosis can
+//! rank them together with real logs.
 
 use jiff::Timestamp;
 
 use super::cause::Confidence;
 use super::evidence::{About, Form, Log, Role};
-use super::history::{History, has_collector_trouble, is_failing, is_stuck, lacks_collector, places};
+use super::history::{LocationHistory, all_locations, is_collector_failing, is_failing, is_stuck, lacks_collector};
 use super::observed::{Observed, Unseen};
-use super::scan::Scanner;
+use super::scanner::Scanner;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, EventLine, PodState};
 
-/// A line of an object, with the row of the table that it is known by; `None` for the words of others, which the table reads.
-type Line = (Option<&'static str>, String);
+/// One line of an object's log.
+enum StatusLine {
+    /// A state with a known meaning. The first field is the id of its signature.
+    Known(&'static str, String),
+    /// A message from another program, to be matched against all signatures.
+    Message(String),
+}
 
 impl Observed {
-    /// Returns what the objects say, the oldest first.
-    pub(super) fn said(&self) -> Vec<Log> {
-        let good: Vec<&BackupObject> =
-            places(self).iter().filter_map(|place| History::of(self, place).last_good).collect();
-        let is_told = |backup: &&BackupObject| {
-            backup.state != BackupState::Succeeded || good.iter().any(|good| good.meta.name == backup.meta.name)
-        };
-        let backups = self.backups.iter().filter(is_told).map(|backup| self.of_backup(backup));
-        let pods = self.pods.iter().map(|pod| self.of_pod(pod, self.about_backup(&pod.backup, pod.meta.created)));
-        let jobs = self.jobs.iter().filter_map(|job| {
-            let failure = job.failure.as_ref()?;
-            let about = self.about_backup(&job.backup, job.meta.created);
-            Some(log(format!("Job {}", job.meta.name), about, vec![(None, format!("Failed: {failure}"))]))
-        });
-        let collectors = self.collectors.iter().map(|pod| self.of_pod(pod, self.about_collector(pod)));
-        let events = self.events.iter().filter_map(|event| self.of_event(event));
-        let claims = self.of_claims();
-        let all = backups.chain(pods).chain(jobs).chain(collectors).chain(events).chain(claims);
-        let all = all.chain(self.of_cluster()).chain(self.of_missed());
-        let mut all: Vec<Log> = all.filter(|log| log.lines > 0).collect();
-        all.sort_by_key(|log| log.about.at);
-        all
+    /// Returns a log for each object that has something to report, oldest first.
+    pub(super) fn object_logs(&self) -> Vec<Log> {
+        let last_successes: Vec<&BackupObject> =
+            all_locations(self).iter().filter_map(|location| LocationHistory::new(self, location).last_good).collect();
+
+        let mut logs = Vec::new();
+        for backup in &self.backups {
+            let is_last_success = last_successes.iter().any(|success| success.meta.name == backup.meta.name);
+            if backup.state != BackupState::Succeeded || is_last_success {
+                logs.push(self.backup_log(backup));
+            }
+        }
+        for pod in &self.pods {
+            logs.push(self.pod_log(pod, self.backup_context(&pod.backup, pod.meta.created)));
+        }
+        for job in &self.jobs {
+            if let Some(failure) = &job.failure {
+                let context = self.backup_context(&job.backup, job.meta.created);
+                let line = StatusLine::Message(format!("Failed: {failure}"));
+                logs.push(build_log(format!("Job {}", job.meta.name), context, vec![line]));
+            }
+        }
+        for pod in &self.collectors {
+            logs.push(self.pod_log(pod, self.collector_context(pod)));
+        }
+        logs.extend(self.events.iter().filter_map(|event| self.event_log(event)));
+        logs.extend(self.unbound_claim_logs());
+        logs.extend(self.cluster_log());
+        logs.extend(self.missed_run_logs());
+
+        logs.retain(|log| log.lines > 0);
+        logs.sort_by_key(|log| log.about.at);
+        logs
     }
 
-    /// Returns what is known of a Backup's objects.
-    pub(super) fn about_backup(&self, backup: &str, at: Option<Timestamp>) -> About {
+    /// Returns the log context for an object that belongs to the Backup named `backup`.
+    pub(super) fn backup_context(&self, backup: &str, time: Option<Timestamp>) -> About {
         let storage = self.backup(backup).map(|backup| backup.storage.clone());
-        About { form: Form::State, backup: Some(backup.to_owned()), storage, at, ..About::default() }
+        About { form: Form::State, backup: Some(backup.to_owned()), storage, at: time, ..About::default() }
     }
 
-    /// Returns what is known of a collector's pod: the storage that it writes to. One that does not run still says what it
-    /// said: a backup that succeeded since may have gone to another bucket.
-    pub(super) fn about_collector(&self, pod: &PodState) -> About {
+    /// Returns the log context for a pod of the binlog collector.
+    ///
+    /// A stuck pod is dated now, so that its errors stay current: a later successful backup may have used another bucket.
+    pub(super) fn collector_context(&self, pod: &PodState) -> About {
         let ended = pod.containers.iter().filter_map(|container| container.ended_at).max();
-        self.about_binlogs(if is_stuck(pod, self.at) { Some(self.at) } else { ended.or(pod.meta.created) })
+        self.binlog_context(if is_stuck(pod, self.at) { Some(self.at) } else { ended.or(pod.meta.created) })
     }
 
-    /// Returns what is known of what collects binlogs.
-    fn about_binlogs(&self, at: Option<Timestamp>) -> About {
-        let storage = self.block.as_ref().and_then(|block| block.pitr_on()).map(str::to_owned);
-        About { form: Form::State, storage, at, is_of_collector: true, ..About::default() }
+    /// Returns a log context for the storage that receives the binlogs.
+    fn binlog_context(&self, time: Option<Timestamp>) -> About {
+        let storage = self.block.as_ref().and_then(|spec| spec.pitr_on()).map(str::to_owned);
+        About { form: Form::State, storage, at: time, is_from_collector: true, ..About::default() }
     }
 
-    /// Returns what a Backup says of itself.
-    fn of_backup(&self, backup: &BackupObject) -> Log {
-        let mut about = self.about_backup(&backup.meta.name, backup.completed.or(backup.meta.created));
-        let error = Some(backup.error.clone()).filter(|error| !error.is_empty());
-        let state = if backup.state == BackupState::Succeeded {
-            // Of its place, not of itself: what its own pods said is past.
-            about.backup = None;
-            ("backup-succeeded", "status.state: Succeeded".to_owned())
-        } else {
-            ("backup-fails", format!("does not succeed, status.state: {}", backup.state))
-        };
-        let is_told = backup.state == BackupState::Succeeded || is_failing(self, backup);
-        let state = is_told.then_some(state).map(|(row, line)| (Some(row), line));
-        let lines = error.map(|error| (None, error)).into_iter().chain(state).collect();
-        log(format!("Backup {}", backup.meta.name), about, lines)
+    /// Reports the error message and state of a Backup.
+    fn backup_log(&self, backup: &BackupObject) -> Log {
+        let mut context = self.backup_context(&backup.meta.name, backup.completed.or(backup.meta.created));
+        let mut lines = Vec::new();
+        if !backup.error.is_empty() {
+            lines.push(StatusLine::Message(backup.error.clone()));
+        }
+        if backup.state == BackupState::Succeeded {
+            // The logs of a successful Backup count as outdated. Attach this one to the storage only, so it stays current.
+            context.backup = None;
+            lines.push(StatusLine::Known("backup-succeeded", "status.state: Succeeded".to_owned()));
+        } else if is_failing(self, backup) {
+            let text = format!("does not succeed, status.state: {}", backup.state);
+            lines.push(StatusLine::Known("backup-fails", text));
+        }
+        build_log(format!("Backup {}", backup.meta.name), context, lines)
     }
 
-    /// Returns why a pod does not run, or how it ended.
-    fn of_pod(&self, pod: &PodState, about: About) -> Log {
-        let placed = Some(&pod.unscheduled)
-            .filter(|why| !why.is_empty())
-            .map(|why| (Some("unschedulable"), format!("FailedScheduling: {why}")));
-        let of_container = |container: &ContainerState| {
-            let waits = container.waiting.as_ref().map(|(reason, message)| {
-                let message = if message.is_empty() { String::new() } else { format!(": {message}") };
-                format!("container {} waits: {reason}{message}", container.name)
-            });
-            let ended = container.ended.as_ref().filter(|(code, _)| *code != 0);
-            let ended = ended.map(|(code, reason)| format!("container {} ended with {code}: {reason}", container.name));
-            [waits, ended]
-        };
-        let containers = pod.containers.iter().flat_map(of_container).flatten().map(|line| (None, line));
-        let lines = if is_stuck(pod, self.at) || pod.containers.iter().any(|container| container.restarts > 0) {
-            placed.into_iter().chain(containers).collect()
-        } else {
-            Vec::new()
-        };
-        log(format!("pod {}", pod.meta.name), about, lines)
+    /// Reports why a pod is stuck or has restarted. The log of a healthy pod is empty.
+    fn pod_log(&self, pod: &PodState, context: About) -> Log {
+        let mut lines = Vec::new();
+        if is_stuck(pod, self.at) || pod.containers.iter().any(|container| container.restarts > 0) {
+            if !pod.unscheduled.is_empty() {
+                let text = format!("FailedScheduling: {}", pod.unscheduled);
+                lines.push(StatusLine::Known("unschedulable", text));
+            }
+            lines.extend(pod.containers.iter().flat_map(container_problems).map(StatusLine::Message));
+        }
+        build_log(format!("pod {}", pod.meta.name), context, lines)
     }
 
-    /// Returns what an event warns of, where it is about a backup or what belongs to it.
-    fn of_event(&self, event: &EventLine) -> Option<Log> {
-        let named = |pods: &[PodState]| pods.iter().any(|pod| pod.meta.name == event.name);
+    /// Reports a warning event, if it concerns an object of a backup or of the binlog collector.
+    fn event_log(&self, event: &EventLine) -> Option<Log> {
         let backup = match event.kind.as_str() {
             "Pod" => self.pods.iter().find(|pod| pod.meta.name == event.name).map(|pod| pod.backup.clone()),
             "Job" => self.jobs.iter().find(|job| job.meta.name == event.name).map(|job| job.backup.clone()),
@@ -108,90 +115,112 @@ impl Observed {
             _ => None,
         };
         let collector = format!("{}-pitr", self.name);
-        let is_collector = named(&self.collectors)
+        let is_collector = self.collectors.iter().any(|pod| pod.meta.name == event.name)
             || ["Deployment", "ReplicaSet"].contains(&event.kind.as_str()) && event.name.starts_with(&collector);
-        let about = match backup {
-            Some(backup) => self.about_backup(&backup, event.last),
-            None if is_collector => self.about_binlogs(event.last),
+        let context = match backup {
+            Some(backup) => self.backup_context(&backup, event.last),
+            None if is_collector => self.binlog_context(event.last),
             None => return None,
         };
         let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
         let name = format!("event of {} {}", event.kind, event.name);
-        Some(log(name, about, vec![(None, format!("{}: {}{times}", event.reason, event.message))]))
+        let line = StatusLine::Message(format!("{}: {}{times}", event.reason, event.message));
+        Some(build_log(name, context, vec![line]))
     }
 
-    /// Returns the Backup whose volume a claim is for: its name begins with that of its Job.
+    /// Returns the name of the Backup that a volume claim belongs to. The claim's name starts with the Job's name.
     fn backup_of_claim(&self, claim: &str) -> Option<String> {
-        let of = |backup: &&BackupObject| claim.starts_with(&format!("xb-{}", backup.meta.name));
-        let backup = self.backups.iter().filter(of).max_by_key(|backup| backup.meta.name.len())?;
+        let owns_claim = |backup: &&BackupObject| claim.starts_with(&format!("xb-{}", backup.meta.name));
+        let backup = self.backups.iter().filter(owns_claim).max_by_key(|backup| backup.meta.name.len())?;
         Some(backup.meta.name.clone())
     }
 
-    /// Returns the claims that keep a pod waiting.
-    fn of_claims(&self) -> impl Iterator<Item = Log> {
+    /// Reports the unbound volume claims that keep a backup pod pending.
+    fn unbound_claim_logs(&self) -> impl Iterator<Item = Log> {
         self.claims.iter().filter(|claim| claim.phase != "Bound").filter_map(|claim| {
             let backup = self.backup_of_claim(&claim.meta.name)?;
             self.pods_of(&backup).find(|pod| pod.phase == "Pending" && is_stuck(pod, self.at))?;
             let class = if claim.storage_class.is_empty() { "default" } else { &claim.storage_class };
             let line =
                 format!("persistentvolumeclaim \"{}\" is {}, StorageClass {class}", claim.meta.name, claim.phase);
-            let about = self.about_backup(&backup, claim.meta.created);
+            let context = self.backup_context(&backup, claim.meta.created);
             let name = format!("PersistentVolumeClaim {}", claim.meta.name);
-            Some(log(name, about, vec![(Some("no-volume-claim"), line)]))
+            Some(build_log(name, context, vec![StatusLine::Known("no-volume-claim", line)]))
         })
     }
 
-    /// Returns what the cluster says of itself while it is not ready; what it said before may be about another trouble.
-    fn of_cluster(&self) -> Option<Log> {
+    /// Reports the state of a cluster that is not ready. Its messages may be stale, so they are never certain evidence.
+    fn cluster_log(&self) -> Option<Log> {
         let cluster = self.cluster.as_ref().filter(|cluster| !cluster.is_paused && !cluster.state.is_empty())?;
         if cluster.is_ready() {
             return None;
         }
-        let state = if self.can_only_be_the_database() {
-            (Some("not-ready"), format!("cluster is not ready for backup: status.state: {}", cluster.state))
+        let mut lines = Vec::new();
+        if cluster.state == "error" {
+            lines.extend(cluster.messages.iter().cloned().map(StatusLine::Message));
+        }
+        lines.push(if self.is_database_only_explanation() {
+            StatusLine::Known("not-ready", format!("cluster is not ready for backup: status.state: {}", cluster.state))
         } else {
-            (Some("backup-fails"), format!("does not succeed, status.state: {}", cluster.state))
-        };
-        let messages = cluster.messages.iter().filter(|_| cluster.state == "error");
-        let at_most = Some(Confidence::Likely);
-        let about = About { form: Form::State, at: Some(self.at), at_most, ..About::default() };
+            StatusLine::Known("backup-fails", format!("does not succeed, status.state: {}", cluster.state))
+        });
+        let context =
+            About { form: Form::State, at: Some(self.at), at_most: Some(Confidence::Likely), ..About::default() };
         let name = format!("PerconaXtraDBCluster {}", self.name);
-        Some(log(name, about, messages.map(|message| (None, message.clone())).chain([state]).collect()))
+        Some(build_log(name, context, lines))
     }
 
-    /// Returns whether nothing but the database is left to explain a cluster that is not ready: a collector that crashes makes
-    /// its state an error although the database is well (docs/operator.md 9), and what cannot be seen may be just that.
-    fn can_only_be_the_database(&self) -> bool {
-        let speaks_of_collector = |message: &String| message.contains("binlog collector") || message.contains("-pitr");
-        let is_blamed = self.cluster.iter().flat_map(|cluster| &cluster.messages).any(speaks_of_collector);
-        let is_dark = |unseen: &Unseen| unseen.what != Role::Operator.pods();
-        let has_failed = places(self).iter().any(|place| !History::of(self, place).failing.is_empty());
-        let is_of_collector = has_collector_trouble(self) || lacks_collector(self);
-        !is_blamed && !has_failed && !is_of_collector && !self.unseen.iter().any(is_dark)
+    /// Returns whether only the database can explain why the cluster is not ready.
+    ///
+    /// A crashing binlog collector puts the cluster in state `error` even if the database is healthy
+    /// (docs/operator.md 9). A failed read could hide such a crash.
+    fn is_database_only_explanation(&self) -> bool {
+        let mentions_collector = |message: &String| message.contains("binlog collector") || message.contains("-pitr");
+        let is_collector_blamed = self.cluster.iter().flat_map(|cluster| &cluster.messages).any(mentions_collector);
+        let may_hide_cause = |failed_read: &Unseen| failed_read.what != Role::Operator.pods();
+        let has_failing_backup =
+            all_locations(self).iter().any(|location| !LocationHistory::new(self, location).failing.is_empty());
+        let is_collector_down = is_collector_failing(self) || lacks_collector(self);
+        !is_collector_blamed && !has_failing_backup && !is_collector_down && !self.unseen.iter().any(may_hide_cause)
     }
 
-    /// Returns the runs that made no Backup.
-    fn of_missed(&self) -> impl Iterator<Item = Log> {
+    /// Reports scheduled runs for which the operator created no Backup.
+    fn missed_run_logs(&self) -> impl Iterator<Item = Log> {
         self.missed_runs.iter().filter_map(|schedule| {
             let runs = schedule.missed.as_ref()?;
             let more = runs.without_backup - 1;
             let more = if more > 0 { format!(", and for {more} more") } else { String::new() };
             let line = format!("no Backup object for the run due {}{more}", runs.first_without?);
             let storage = Some(schedule.storage.clone());
-            let about = About { form: Form::State, storage, at: runs.last_without, ..About::default() };
-            Some(log(format!("schedule {}", schedule.name), about, vec![(Some("no-run"), line)]))
+            let context = About { form: Form::State, storage, at: runs.last_without, ..About::default() };
+            Some(build_log(format!("schedule {}", schedule.name), context, vec![StatusLine::Known("no-run", line)]))
         })
     }
 }
 
-/// Returns what an object says as a log.
-fn log(name: String, about: About, lines: Vec<Line>) -> Log {
-    let mut scanner = Scanner::about(name, about);
-    for (row, line) in lines {
-        let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
-        match row {
-            Some(row) => scanner.state(&[row], &line),
-            None => scanner.feed((line + "\n").as_bytes()),
+/// Describes why a container is waiting or has failed.
+fn container_problems(container: &ContainerState) -> Vec<String> {
+    let mut problems = Vec::new();
+    if let Some((reason, message)) = &container.waiting {
+        let separator = if message.is_empty() { "" } else { ": " };
+        problems.push(format!("container {} waits: {reason}{separator}{message}", container.name));
+    }
+    if let Some((code, reason)) = &container.ended
+        && *code != 0
+    {
+        problems.push(format!("container {} ended with {code}: {reason}", container.name));
+    }
+    problems
+}
+
+fn build_log(name: String, context: About, lines: Vec<StatusLine>) -> Log {
+    let single_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
+
+    let mut scanner = Scanner::about(name, context);
+    for line in lines {
+        match line {
+            StatusLine::Known(signature, text) => scanner.feed_known_line(&[signature], &single_line(&text)),
+            StatusLine::Message(text) => scanner.feed((single_line(&text) + "\n").as_bytes()),
         }
     }
     scanner.finish()

@@ -1,6 +1,7 @@
-//! What the cluster showed: objects as they were read, masked, with what could not be seen; and the same as types.
-//! Comes before the verdict; commands fill it in, a bundle keeps it. Must never hold a secret, nor take what could not be
-//! read for what is not there.
+//! The Kubernetes objects that a diagnosis uses: as raw JSON ([`ClusterSnapshot`]) and parsed ([`Observed`]).
+//!
+//! A snapshot can be masked and saved in an evidence bundle. Both forms list the reads that failed, so that an
+//! unreadable object is not mistaken for a missing one.
 
 use std::collections::BTreeMap;
 
@@ -9,29 +10,31 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::clock::{self, ClockFacts, Live, RiskClock, ScheduleClock};
-use super::veil::masked;
+use super::redact_object::redact_object;
 use crate::model::backup::{Backup, Storage};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::live::Trouble;
 use crate::model::observed::{BackupObject, ClaimState, ClusterState, EventLine, JobState, LeaseState, PodState};
 use crate::redact::masked_lines;
 
-/// What Backups are called where they cannot be seen.
+/// The label for Backup objects in the list of failed reads.
+// RENAME: BACKUPS_LABEL
 pub const BACKUPS: &str = "Backups";
 
-/// Objects as they were read.
+/// The objects of one database cluster, as the API server returned them.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: ClusterSnapshot
 pub struct Snapshot {
-    /// When they were read; nothing later counts as now.
+    /// When the objects were read. The diagnosis uses this as the current time.
     pub at: Timestamp,
-    /// Which API server, for people.
+    /// The API server, for display.
     pub server: String,
     /// The namespace of the cluster.
     pub namespace: String,
     /// The name of the cluster.
     pub name: String,
-    /// The `PerconaXtraDBCluster`, where it could be read.
+    /// The `PerconaXtraDBCluster`, if it could be read.
     pub cluster: Option<Value>,
     /// Backups of the namespace.
     pub backups: Vec<Value>,
@@ -39,74 +42,78 @@ pub struct Snapshot {
     pub jobs: Vec<Value>,
     /// Pods of those Jobs.
     pub pods: Vec<Value>,
-    /// Pods of the collector of binlogs.
+    /// Pods of the binlog collector.
     pub collectors: Vec<Value>,
     /// Pods of the operator.
     pub operators: Vec<Value>,
-    /// Pods that do not start, where the server of a storage runs in this cluster.
+    /// Pods of an in-cluster storage server that fail to start.
     #[serde(default)]
     pub servers: Vec<Value>,
-    /// Warnings of the namespace.
+    /// Warning events in the namespace.
     pub events: Vec<Value>,
-    /// Claims of volumes.
+    /// Persistent volume claims.
     pub claims: Vec<Value>,
-    /// The lease that backups hold which must not run side by side.
+    /// The Lease that keeps backups from running in parallel.
     pub lease: Option<Value>,
-    /// What could not be seen.
+    /// The reads that failed.
     pub unseen: Vec<Unseen>,
 }
 
-/// Something that could not be seen.
+/// A Kubernetes read that failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: FailedRead
 pub struct Unseen {
-    /// What.
+    /// A label for the objects that were requested.
     pub what: String,
-    /// Why.
+    /// Why the read failed.
     pub trouble: Trouble,
 }
 
-/// What the cluster showed, as types.
+/// The parsed form of a [`ClusterSnapshot`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Observed {
-    /// When it was read.
+    /// When the objects were read.
+    // RENAME: read_at
     pub at: Timestamp,
     /// The namespace of the cluster.
     pub namespace: String,
-    /// Its name.
+    /// The name of the cluster.
     pub name: String,
-    /// The cluster, where it could be read.
+    /// The `PerconaXtraDBCluster`, if it could be read.
     pub cluster: Option<ClusterState>,
-    /// Its backup block, where it could be read.
+    /// The cluster's `spec.backup`, if it could be read.
+    // RENAME: backup_spec
     pub block: Option<Backup>,
-    /// Its Backups, the oldest first.
+    /// The cluster's Backups, oldest first.
     pub backups: Vec<BackupObject>,
-    /// Their Jobs.
+    /// The backup Jobs.
     pub jobs: Vec<JobState>,
-    /// The pods of those, the oldest first.
+    /// The pods of the backup Jobs, oldest first.
     pub pods: Vec<PodState>,
-    /// The pods of the collector of binlogs.
+    /// The pods of the binlog collector.
     pub collectors: Vec<PodState>,
     /// The pods of the operator.
     pub operators: Vec<PodState>,
-    /// The pods that do not start, where the server of a storage runs in this cluster.
+    /// The pods of an in-cluster storage server that fail to start.
     pub servers: Vec<PodState>,
-    /// Warnings, the oldest first.
+    /// Warning events, oldest first.
     pub events: Vec<EventLine>,
-    /// Claims of volumes.
+    /// Persistent volume claims.
     pub claims: Vec<ClaimState>,
-    /// The lease of backups that must not run side by side.
+    /// The Lease that keeps backups from running in parallel.
     pub lease: Option<LeaseState>,
-    /// The schedules of which runs were due that made no Backup.
+    /// The schedules with a due run for which no Backup was created.
     pub missed_runs: Vec<ScheduleClock>,
-    /// What could not be seen.
+    /// The reads that failed.
+    // RENAME: failed_reads
     pub unseen: Vec<Unseen>,
 }
 
 impl Snapshot {
-    /// Takes out what a diagnosis does not need, and masks the rest.
+    /// Removes the fields that a diagnosis does not need, and masks secrets in the rest.
     pub fn mask(&mut self) {
-        self.cluster.iter_mut().chain(&mut self.lease).for_each(masked);
+        self.cluster.iter_mut().chain(&mut self.lease).for_each(redact_object);
         let lists = [
             &mut self.backups,
             &mut self.jobs,
@@ -117,7 +124,7 @@ impl Snapshot {
             &mut self.events,
             &mut self.claims,
         ];
-        lists.into_iter().flatten().for_each(masked);
+        lists.into_iter().flatten().for_each(redact_object);
         for unseen in &mut self.unseen {
             unseen.trouble.fact = masked_lines(&unseen.trouble.fact);
         }
@@ -125,13 +132,15 @@ impl Snapshot {
 }
 
 impl Observed {
-    /// Reads a snapshot; Backups of other clusters are left out.
+    /// Parses a snapshot, skipping the Backups of other clusters.
+    // RENAME: from_snapshot
     pub fn read(snapshot: &Snapshot) -> Self {
         let cluster = snapshot.cluster.as_ref().map(ClusterState::read);
         let version = cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
         let mut backups = BackupObject::read_all(&snapshot.backups, version);
         backups.retain(|backup| backup.cluster == snapshot.name);
         backups.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
+
         let mut events: Vec<EventLine> = snapshot.events.iter().map(EventLine::read).collect();
         events.sort_by(|a, b| (a.last, &a.kind, &a.name, &a.message).cmp(&(b.last, &b.kind, &b.name, &b.message)));
         let mut observed = Self {
@@ -142,34 +151,40 @@ impl Observed {
             cluster,
             backups,
             jobs: snapshot.jobs.iter().map(JobState::read).collect(),
-            pods: pods(&snapshot.pods),
-            collectors: pods(&snapshot.collectors),
-            operators: pods(&snapshot.operators),
-            servers: pods(&snapshot.servers),
+            pods: parse_pods(&snapshot.pods),
+            collectors: parse_pods(&snapshot.collectors),
+            operators: parse_pods(&snapshot.operators),
+            servers: parse_pods(&snapshot.servers),
             events,
             claims: snapshot.claims.iter().map(ClaimState::read).collect(),
             lease: snapshot.lease.as_ref().map(LeaseState::read),
             missed_runs: Vec::new(),
             unseen: snapshot.unseen.clone(),
         };
-        observed.missed_runs = observed.missed();
+        observed.missed_runs = observed.schedules_with_missed_runs();
         observed
     }
 
-    /// Reads the risk clock; `None` where the cluster could not be read. The storages are those that failed.
+    /// Computes the risk clock, given the names of the `failed` storages. Returns `None` if the cluster was unreadable.
+    // RENAME: risk_clock
     pub fn clock(&self, failed: &[String]) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
         let backup = self.block.as_ref()?;
-        let is_blind = self.cannot_see(BACKUPS);
+        let backups_unreadable = self.cannot_see(BACKUPS);
         let live =
             Live { cluster: &self.name, backups: &self.backups, begun: BTreeMap::new(), is_paused: cluster.is_paused };
         let binlogs = BinlogExpiry::read(&cluster.value);
         let facts = ClockFacts { is_paused: cluster.is_paused, ..ClockFacts::of_git(self.at, backup, binlogs) };
-        Some(clock::read(&ClockFacts { failed, live: (!is_blind).then_some(live), is_unread: is_blind, ..facts }))
+        Some(clock::read(&ClockFacts {
+            failed,
+            live: (!backups_unreadable).then_some(live),
+            is_unread: backups_unreadable,
+            ..facts
+        }))
     }
 
-    /// Returns the schedules of which runs were due that made no Backup (docs/operator.md 12.14).
-    fn missed(&self) -> Vec<ScheduleClock> {
+    /// Returns the schedules with a due run for which no Backup was created (docs/operator.md 12.14).
+    fn schedules_with_missed_runs(&self) -> Vec<ScheduleClock> {
         let schedules = self.clock(&[]).into_iter().flat_map(|clock| clock.schedules);
         let has_missed =
             |schedule: &ScheduleClock| schedule.missed.as_ref().is_some_and(|runs| runs.without_backup > 0);
@@ -186,18 +201,20 @@ impl Observed {
         self.block.as_ref()?.storages.get(name)
     }
 
-    /// Returns the endpoint behind a storage, which several storages can share: as the cluster has it, else as the newest
-    /// Backup on it wrote it down; the storage itself where neither tells.
+    /// Returns the location of a storage: its endpoint, which several storages can share.
+    ///
+    /// Falls back to the endpoint recorded in the storage's newest Backup, and then to the placeholder `storage NAME`.
+    // RENAME: storage_location
     pub fn place(&self, storage: &str) -> String {
-        let written =
+        let recorded =
             || self.backups.iter().rev().filter(|backup| backup.storage == storage).find_map(BackupObject::endpoint);
-        let known = self.storage(storage).map(Storage::endpoint);
-        known.or_else(written).unwrap_or_else(|| format!("storage {storage}"))
+        let configured = self.storage(storage).map(Storage::endpoint);
+        configured.or_else(recorded).unwrap_or_else(|| format!("storage {storage}"))
     }
 
-    /// Returns the Backups of a place, the oldest first.
-    pub(super) fn backups_at(&self, place: &str) -> impl DoubleEndedIterator<Item = &BackupObject> {
-        self.backups.iter().filter(move |backup| self.place(&backup.storage) == place)
+    /// Returns the Backups at `location`, oldest first.
+    pub(super) fn backups_at(&self, location: &str) -> impl DoubleEndedIterator<Item = &BackupObject> {
+        self.backups.iter().filter(move |backup| self.place(&backup.storage) == location)
     }
 
     /// Returns the pods of a Backup, the oldest first.
@@ -205,20 +222,22 @@ impl Observed {
         self.pods.iter().filter(move |pod| pod.backup == backup)
     }
 
-    /// Returns whether something could not be read.
-    pub fn cannot_see(&self, what: &str) -> bool {
-        self.unseen.iter().any(|unseen| unseen.what == what)
+    /// Returns whether reading the objects with this label failed.
+    // RENAME: failed_to_read
+    pub fn cannot_see(&self, label: &str) -> bool {
+        self.unseen.iter().any(|unseen| unseen.what == label)
     }
 
-    /// Returns the cluster as reports name it.
+    /// Returns the cluster's `namespace/name`.
+    // RENAME: qualified_name
     pub fn short(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
     }
 }
 
-/// Reads pods, the oldest first.
-fn pods(objects: &[Value]) -> Vec<PodState> {
-    let mut pods: Vec<PodState> = objects.iter().map(PodState::read).collect();
-    pods.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
-    pods
+/// Parses pods and sorts them oldest first.
+fn parse_pods(objects: &[Value]) -> Vec<PodState> {
+    let mut parse_pods: Vec<PodState> = objects.iter().map(PodState::read).collect();
+    parse_pods.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
+    parse_pods
 }

@@ -1,19 +1,20 @@
-//! A log as people paste it → the lines that were logged: typographic spaces and quotes, `> ` of a mail, line numbers and
-//! prompts go, and what a terminal or an editor wrapped is one line again. A line that was put together is followed by as many
-//! empty ones as it had breaks, so that each line keeps its number.
+//! Undoes copy-and-paste damage to a log: typographic spaces and quotes, email quoting, line numbers, shell prompts
+//! and line wrapping.
+//!
+//! A rejoined line is followed by one empty line for each removed break, so that line numbers stay the same.
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::line::regex;
+use super::line_text::regex;
+use super::log_metadata::pod_prefix;
 use super::matcher::Matcher;
-use super::origin::writer;
 
 /// The widths at which terminals and editors wrap.
 const WIDTHS: std::ops::RangeInclusive<usize> = 40..=250;
 
-/// How much of both sides of a break is looked at.
+/// The number of bytes examined on each side of a line break.
 const SEEN: usize = 80;
 
 /// `  12  `, `12:`, `12|` before a line.
@@ -21,13 +22,13 @@ static NUMBER: LazyLock<Regex> = LazyLock::new(|| regex(r"^ *(\d{1,7})(?:[:|]\s?
 /// A shell's prompt: `$ `, `me@host:~$ `, `[me@host ~]# `, `bash-5.1$ `.
 static PROMPT: LazyLock<Regex> =
     LazyLock::new(|| regex(r"^(?:\[?[\w.-]+@[\w.-]+[^$#%❯➜]{0,80}|bash-[\d.]+|~? ?)[$#%❯➜] +"));
-/// What people type at a prompt.
+/// Matches common commands after a prompt.
 static TYPED: LazyLock<Regex> = LazyLock::new(|| {
     regex(
         r"^(?:sudo |watch )?(?:kubectl|k|oc|k9s|stern|docker|crictl|journalctl|cat|less|more|tail|head|z?grep|vim?|ls|cd|echo|leeward)\b",
     )
 });
-/// How the lines start that programs of a backup write. A time alone, or one that is compared, ends a message.
+/// Matches the typical start of a log line. A timestamp that is alone or followed by `is` continues a message instead.
 static START: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#"^(?:\[?\d{4}[-/]\d\d[-/]\d\d[T ][\d:.,]+(?:Z|[+-]\d\d:?\d\d)?\]?\s+(?:[^\si]|i[^s]|is[^ ])|\d{6} +\d{1,2}:\d\d:\d\d|"#,
@@ -38,7 +39,7 @@ static START: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
-/// Returns a pasted log as it was logged.
+/// Restores the original lines of a pasted log.
 pub(super) fn unpasted(text: &str) -> String {
     let plain: String = text.chars().filter_map(plain).collect();
     let mut lines: Vec<&str> = plain.split('\n').map(|line| line.strip_suffix('\r').unwrap_or(line)).collect();
@@ -47,14 +48,14 @@ pub(super) fn unpasted(text: &str) -> String {
     for line in &mut lines {
         if let Some(prompt) = PROMPT.find(line) {
             let rest = &line[prompt.end()..];
-            // What was typed is no word of a log.
+            // Drop the command, because its arguments could match a signature.
             *line = if TYPED.is_match(rest) { "" } else { rest };
         }
     }
     unwrapped(&lines)
 }
 
-/// Returns a character as programs write it: chats, mails and office programs put others in its place.
+/// Maps the typographic characters of chat, mail and office programs to ASCII, and drops invisible ones.
 fn plain(c: char) -> Option<char> {
     match c {
         '\u{a0}' | '\u{2000}'..='\u{200a}' | '\u{202f}' | '\u{3000}' => Some(' '),
@@ -65,7 +66,7 @@ fn plain(c: char) -> Option<char> {
     }
 }
 
-/// Takes off what a mail puts before each line that it quotes, and the frame that a terminal program draws around a log.
+/// Removes email quote markers and the frame that a terminal UI draws around a log.
 fn unquote(lines: &mut [&str]) {
     let is_quoted = lines.iter().find(|line| !line.trim().is_empty()).is_some_and(|line| line.starts_with('>'));
     for line in lines {
@@ -78,7 +79,7 @@ fn unquote(lines: &mut [&str]) {
     }
 }
 
-/// Takes the numbers off lines that an editor or `grep -n` numbered: they go one way, on most lines.
+/// Removes line numbers added by an editor or `grep -n`, if at least half of the lines have one and they are in order.
 fn strip_numbers(lines: &mut [&str]) {
     let number = |line: &str| {
         let found = NUMBER.captures(line)?;
@@ -88,7 +89,7 @@ fn strip_numbers(lines: &mut [&str]) {
     let filled = lines.iter().filter(|line| !line.trim().is_empty()).count();
     let goes_one_way = numbers.is_sorted_by(|a, b| a < b) || numbers.is_sorted_by(|a, b| a > b);
     let is_numbered = match numbers.len() {
-        // A single line is numbered when a log's own line follows.
+        // A single line counts as numbered if the typical start of a log line follows the number.
         1 if filled == 1 => lines.iter().any(|line| number(line).is_some_and(|(_, length)| is_start(&line[length..]))),
         several => several > 1 && several * 2 >= filled && goes_one_way,
     };
@@ -102,18 +103,18 @@ fn strip_numbers(lines: &mut [&str]) {
     }
 }
 
-/// Where a line that was wrapped goes on, seen from the line before.
+/// Where a line was wrapped.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Joint {
     /// At the last column.
     Edge,
     /// One column before, where a space was.
     Space,
-    /// Where the next word had no room.
+    /// Before a word that did not fit.
     Word,
 }
 
-/// Puts lines together again that were wrapped at the width of the longest.
+/// Rejoins wrapped lines, taking the longest line as the wrap width.
 fn unwrapped(lines: &[&str]) -> String {
     let width = lines.iter().map(|line| length(line)).max().unwrap_or_default();
     if !WIDTHS.contains(&width) {
@@ -121,7 +122,7 @@ fn unwrapped(lines: &[&str]) -> String {
     }
     let joints: Vec<Option<Joint>> = lines.windows(2).map(|pair| joint(pair[0], pair[1], width)).collect();
     let count = |wanted: Joint| joints.iter().filter(|joint| **joint == Some(wanted)).count();
-    // The longest of lines that were wrapped by words has any length, and mostly that length alone.
+    // A width that is not a round number, and that only one line reaches, suggests word wrapping.
     let is_odd = count(Joint::Edge) == 1 && width % 10 != 0;
     let is_by_word = is_odd || count(Joint::Word) > count(Joint::Edge);
     let mut text = String::new();
@@ -136,7 +137,7 @@ fn unwrapped(lines: &[&str]) -> String {
         };
         breaks += 1;
         let is_cut = match joint {
-            // A word that is longer than a line is cut there by those who wrap by words, too.
+            // Even word wrapping splits a word that is longer than a line.
             Joint::Edge => {
                 !is_by_word || length(line.rsplit(' ').next().unwrap_or_default()) + length(first_word(next)) > width
             }
@@ -150,7 +151,7 @@ fn unwrapped(lines: &[&str]) -> String {
     text
 }
 
-/// Returns whether no space was between two parts of a line, where a text of the table tells.
+/// Returns whether a break split a word, judging by known phrases. Returns `None` if they do not settle it.
 fn is_one_word(line: &str, next: &str) -> Option<bool> {
     let line = &line[line.floor_char_boundary(line.len().saturating_sub(SEEN))..];
     let next = &next[..next.ceil_char_boundary(SEEN.min(next.len()))];
@@ -158,7 +159,7 @@ fn is_one_word(line: &str, next: &str) -> Option<bool> {
     (with != without).then_some(without)
 }
 
-/// Returns where a line goes on in the next one; `None` where the next one is a line of its own.
+/// Returns how `line` wraps into `next`, or `None` if `next` is a separate line.
 fn joint(line: &str, next: &str, width: usize) -> Option<Joint> {
     let is_object = line.ends_with('}') && next.starts_with('{');
     let is_own = next.trim().is_empty() || next.starts_with('\t') || next.starts_with("  ") || is_object;
@@ -173,9 +174,9 @@ fn joint(line: &str, next: &str, width: usize) -> Option<Joint> {
     }
 }
 
-/// Returns whether a line starts as those of programs do.
+/// Returns whether the text looks like the start of a log line.
 fn is_start(line: &str) -> bool {
-    START.is_match(line) || writer(line).is_some()
+    START.is_match(line) || pod_prefix(line).is_some()
 }
 
 /// Returns how many columns a line takes.
@@ -183,7 +184,7 @@ fn length(line: &str) -> usize {
     line.chars().count()
 }
 
-/// Returns the first word of a line; one with hyphens is broken behind them.
+/// Returns the first space-separated word of a line.
 fn first_word(line: &str) -> &str {
     line.trim_start().split(' ').next().unwrap_or_default()
 }

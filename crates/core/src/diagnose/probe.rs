@@ -1,19 +1,21 @@
-//! The logs of probes among the evidence: which are of a probe, and of which storage, what they prove and what they are worth
-//! at most. Comes before any log is judged. What a probe of another storage says must never be evidence of the failed one.
+//! Uses the results of probes as evidence. A probe is a series of test requests from this machine to a storage.
+//!
+//! Each probe becomes a [`Log`], which is recognized by its name. A probe of one storage is never evidence about another.
 
 use super::cause::{Cause, Confidence};
 use super::evidence::{Form, Log};
-use super::line::{endpoint, shown};
-use super::scan::Scanner;
+use super::line_text::{endpoint, truncate_for_display};
+use super::scanner::Scanner;
 use super::signature::{Proof, Says};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 use crate::redact::line::masked_line;
 
-/// What reports call the log of a probe: another vantage point than that of the pods.
+/// The name of a probe's log. It stresses that the requests came from this machine and not from the pods.
+// RENAME: PROBE_LOG_NAME
 pub const PROBE: &str = "probe from here";
 
-/// Returns the rows of what a probe found.
-fn rows(finding: ProbeFinding) -> &'static [&'static str] {
+/// Returns the ids of the signatures that represent a probe's finding.
+fn signature_ids(finding: ProbeFinding) -> &'static [&'static str] {
     match finding {
         ProbeFinding::Context | ProbeFinding::Summary => &[],
         ProbeFinding::Note => &["probe-note"],
@@ -30,104 +32,115 @@ fn rows(finding: ProbeFinding) -> &'static [&'static str] {
     }
 }
 
-/// Returns what reports call the log of a probe of a storage.
+/// Returns the log name for a probe of `storage`.
+// RENAME: probe_log_name
 pub fn probe_of(storage: &str) -> String {
     format!("{PROBE} of `{storage}`")
 }
 
-/// Returns what a probe came to, as the log that is judged.
+/// Converts the output of a probe into a log.
+// RENAME: scan_probe
 pub fn probed_log(name: &str, probe: &ProbeLog) -> Log {
     let mut scanner = Scanner::new(name);
     let mut summary = String::new();
     for (line, finding) in probe.lines() {
         match finding {
-            Some(finding) => scanner.state(rows(finding), line),
+            Some(finding) => scanner.feed_known_line(signature_ids(finding), line),
             None => scanner.feed(format!("{line}\n").as_bytes()),
         }
         if finding == Some(ProbeFinding::Summary) {
-            summary = shown(&masked_line(line.trim_start_matches(ProbeFinding::Summary.start())));
+            summary = truncate_for_display(&masked_line(line.trim_start_matches(ProbeFinding::Summary.start())));
         }
     }
     Log { summary, ..scanner.finish() }
 }
 
-/// Returns whether a log is of a probe.
+/// Returns whether `name` is the name of a probe's log.
 pub fn is_probe(name: &str) -> bool {
-    name == PROBE || probed(name).is_some()
+    name == PROBE || probed_storage(name).is_some()
 }
 
-/// Returns the storage that a log of a probe is about.
-pub(super) fn probed(name: &str) -> Option<&str> {
+/// Extracts the storage from a name created by [`probe_log_name`].
+pub(super) fn probed_storage(name: &str) -> Option<&str> {
     name.strip_prefix(PROBE)?.strip_prefix(" of `")?.strip_suffix('`')
 }
 
-/// Returns whether a log is of a probe of another storage than the one that failed.
-pub(super) fn is_of_other(log: &Log, failed: Option<&str>) -> bool {
-    failed.zip(probed(&log.name)).is_some_and(|(failed, storage)| storage != failed)
+/// Returns whether `log` is a probe of a storage other than the `failed` one.
+pub(super) fn is_probe_of_other_storage(log: &Log, failed: Option<&str>) -> bool {
+    failed.zip(probed_storage(&log.name)).is_some_and(|(failed, storage)| storage != failed)
 }
 
-/// Returns what a cause is worth at most where a log names it. From here the way to a storage is another one than that of the
-/// pods, and so may the authorities be that are trusted; keys of the environment may be those of another storage.
-pub(super) fn at_most(log: &Log, cause: Cause) -> Confidence {
-    match cause {
-        _ if !is_probe(&log.name) => Confidence::Certain,
-        _ if cause.is_of_the_way() => Confidence::Likely,
-        _ if cause.is_of_keys() && log.says(Says::Borrowed) => Confidence::Possible,
-        _ => Confidence::Certain,
+/// Returns the highest confidence that `log` can give to `cause`.
+///
+/// Only probes are limited: this machine may have another network path and other trusted CAs than the pods, and keys
+/// taken from the environment may belong to another storage.
+pub(super) fn max_confidence(log: &Log, cause: Cause) -> Confidence {
+    if !is_probe(&log.name) {
+        return Confidence::Certain;
+    }
+    if cause.is_connection_failure() {
+        Confidence::Likely
+    } else if cause.is_credential_failure() && log.says(Says::Borrowed) {
+        Confidence::Possible
+    } else {
+        Confidence::Certain
     }
 }
 
-/// Returns whether a log is of a probe that says nothing of the next backup: nothing depends on what it looked at.
-pub(super) fn is_apart(log: &Log) -> bool {
+/// Returns whether `log` is a probe of a storage that the next backup does not depend on.
+pub(super) fn is_unused_storage_probe(log: &Log) -> bool {
     is_probe(&log.name) && log.says(Says::Apart)
 }
 
-/// Returns whether a log tells of something that was written where it has to be: a pod's, or a probe's with its marker.
-pub(super) fn is_of_writing(log: &Log) -> bool {
+/// Returns whether a success in `log` includes a write. A probe must have written its test object for that.
+pub(super) fn includes_write(log: &Log) -> bool {
     !is_probe(&log.name) || log.says(Says::Proves(Proof::Write))
 }
 
-/// Returns whether logs speak of a trouble and do not say of which storage: then the probes of several storages are no evidence
-/// of it, since nobody knows which of them it is about.
-pub(super) fn is_unclear(logs: &[Log], failed: Option<&str>) -> bool {
-    let probes = logs.iter().filter(|log| probed(&log.name).is_some()).count();
-    failed.is_none() && probes > 1 && logs.iter().any(is_of_trouble)
+/// Returns whether the logs show errors, several storages were probed, and it is unknown which one failed.
+/// The probes cannot be used as evidence then.
+pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed: Option<&str>) -> bool {
+    let probes = logs.iter().filter(|log| probed_storage(&log.name).is_some()).count();
+    failed.is_none() && probes > 1 && logs.iter().any(is_user_log_with_errors)
 }
 
-/// Returns whether a log was given and says that something went wrong.
-fn is_of_trouble(log: &Log) -> bool {
-    let is_trouble = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp);
-    let is_given = log.about.form == Form::Given && !is_probe(&log.name);
-    is_given && log.sightings.iter().any(|sighting| is_trouble(sighting.signature.says))
+fn is_user_log_with_errors(log: &Log) -> bool {
+    let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp);
+    let is_user_supplied = log.about.form == Form::Given && !is_probe(&log.name);
+    is_user_supplied && log.sightings.iter().any(|sighting| is_error(sighting.signature.says))
 }
 
-/// Returns the lines of logs that were given in which something went wrong, each with the endpoint that it names; `None` where
-/// there is none.
+/// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint that it mentions.
+/// Returns `None` if there is no such log.
+// RENAME: error_lines
 pub fn lines_of_trouble(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
-    let logs: Vec<&Log> = logs.iter().filter(|log| is_of_trouble(log)).collect();
+    let logs: Vec<&Log> = logs.iter().filter(|log| is_user_log_with_errors(log)).collect();
     let lines = logs.iter().flat_map(|log| &log.sightings).flat_map(|sighting| &sighting.lines);
     (!logs.is_empty()).then(|| lines.map(|line| (line.text.as_str(), endpoint(&line.text))).collect())
 }
 
-/// Returns whether a log is of a probe of a storage.
-pub(super) fn is_of_storage(log: &Log) -> bool {
-    probed(&log.name).is_some()
+/// Returns whether `log` is a probe of a named storage.
+pub(super) fn is_storage_probe(log: &Log) -> bool {
+    probed_storage(&log.name).is_some()
 }
 
-/// Returns what probes say that has to be known and is no trouble, each with the storage that it is of.
-pub(super) fn to_be_known(logs: &[Log]) -> Vec<String> {
-    let noted = |log: &&Log| is_probe(&log.name) && log.says(Says::Noted);
-    let lines = logs.iter().filter(noted).flat_map(|log| {
+/// Returns the informational notes of all probes, prefixed with the storage name if there is one.
+pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
+    let mut notes = Vec::new();
+    for log in logs.iter().filter(|log| is_probe(&log.name)) {
         let sightings = log.sightings.iter().filter(|sighting| sighting.signature.says == Says::Noted);
-        sightings.flat_map(|sighting| &sighting.lines).map(|line| {
+        for line in sightings.flat_map(|sighting| &sighting.lines) {
             let text = line.text.trim_start_matches(ProbeFinding::Note.start());
-            probed(&log.name).map_or_else(|| text.to_owned(), |storage| format!("`{storage}`: {text}"))
-        })
-    });
-    lines.collect()
+            notes.push(match probed_storage(&log.name) {
+                Some(storage) => format!("`{storage}`: {text}"),
+                None => text.to_owned(),
+            });
+        }
+    }
+    notes
 }
 
-/// Returns what the lines of a probe prove.
+/// Returns the kinds of access that the probe found to work.
 pub(super) fn proofs(log: &Log) -> Vec<Proof> {
     let proof = |says: Says| match says {
         Says::Proves(proof) => Some(proof),

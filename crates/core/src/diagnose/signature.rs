@@ -1,74 +1,75 @@
-//! One row of the table of signatures: which texts a line must and must not have, what it then says, and who says so.
-//! A row is data: a new form of a message is a new row or a new text in one, never a new code path.
+//! A signature is a known message pattern: the phrases that a log line must and must not contain, and their meaning.
+//!
+//! To recognize a new message, add a row or a phrase in `signature_table.rs`.
 
 use super::cause::{Cause, Confidence};
 
-/// What a line that a row matches says.
+/// The meaning of a line that matches a signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Says {
-    /// A cause, with what the line alone is worth.
+    /// A specific cause, with the confidence that this line alone gives.
     Cause(Cause, Confidence),
-    /// That something failed, and not what.
+    /// A failure with no specific cause.
     Failed,
-    /// That a connection broke, or whoever stands before the storage gave up waiting: the storage does not answer, unless it
-    /// took parts of the same upload before.
+    /// A connection broke or a gateway timed out. The storage counts as unreachable unless it accepted earlier parts
+    /// of the upload.
     HungUp,
-    /// That a backup or an upload succeeded: what was wrong before it is over.
+    /// A backup or an upload succeeded, which resolves earlier errors.
     Succeeded,
-    /// That one upload was given up: what uploaded after it does not make it good.
+    /// An upload was abandoned. Later uploads do not make up for it.
     GaveUp,
-    /// That the name of the bucket's own host has no address, which xbcloud tries first and MinIO seldom has.
+    /// `bucket.host` does not resolve. xbcloud tries that name first, and MinIO rarely has it.
     BucketHost,
-    /// That a probe saw something work.
+    /// A probe confirmed a level of access.
     Proves(Proof),
-    /// That a probe's keys are those of whoever ran it, and perhaps not the storage's.
+    /// A probe used the user's own keys, which may not be those of the storage.
     Borrowed,
-    /// That nothing depends on what a probe looked at.
+    /// A probe checked a storage that is not in use.
     Apart,
-    /// What of a probe has to be known, and is no trouble.
+    /// An informational note from a probe.
     Noted,
-    /// That a person typed a command that asks a storage.
+    /// A user ran a storage client.
     Typed,
-    /// That the script of a backup runs such a command.
+    /// A backup script ran a storage client.
     Scripted,
-    /// Nothing: the line looks like trouble and is not.
+    /// A false alarm: the line only looks like an error.
     Nothing,
 }
 
-/// What a probe saw work, each with all before it.
+/// The access that a probe confirmed. Each level includes the previous ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Proof {
-    /// Name, connection, certificate: the endpoint answers.
+    /// DNS, the connection and the certificate work.
     Reach,
-    /// The key may look at the bucket and list it, in this region and at this time.
+    /// The key can list the bucket, so the region and the clock are also correct.
     Rights,
     /// The key may write, read and remove an object.
     Write,
 }
 
-/// One row. Texts are compared without regard to case; `|` stands between several.
+/// A message pattern. Phrases are case-insensitive, and `|` separates alternatives.
 #[derive(Debug, Clone, Copy)]
 pub struct Signature {
-    /// What reports and tests call it.
+    /// The name in reports and tests.
     pub id: &'static str,
-    /// What it says.
+    /// The meaning of a matching line.
     pub says: Says,
-    /// The line has one of these; empty for what is known without a text: a finding of a probe, the state of an object.
+    /// The line must contain one of these. Empty for probe findings and object states, which are recorded by id.
     pub any: &'static [&'static str],
-    /// The line has one of these too; empty: nothing more is asked.
+    /// If not empty, the line must also contain one of these.
     pub with: &'static [&'static str],
-    /// The line has none of these.
+    /// The line must contain none of these.
     pub without: &'static [&'static str],
-    /// Whether servers say it for much else: another cause in the same line outranks it.
+    /// Whether servers use this message for many problems. A specific cause in the same line then takes precedence.
     pub is_general: bool,
-    /// Where to look when nothing tells the cause.
+    /// Advice on where to investigate if no cause is found.
     pub look: Option<&'static str>,
-    /// Where it is known from.
+    /// Where the message is documented.
     pub source: &'static str,
 }
 
 impl Signature {
-    /// A row that says nothing.
+    /// The defaults for a row of the table.
     pub(super) const EMPTY: Self = Self {
         id: "",
         says: Says::Nothing,
@@ -81,7 +82,7 @@ impl Signature {
     };
 }
 
-/// Returns the texts of a list; several can stand in one string, with `|` between them.
+/// Splits `|`-separated strings into single phrases.
 pub(super) fn texts(list: &'static [&'static str]) -> impl Iterator<Item = &'static str> {
     list.iter().flat_map(|texts| texts.split('|'))
 }

@@ -1,77 +1,80 @@
-//! A cause that evidence names, with the lines that it rests on. Comes of judging logs, before anything is said of the cluster
-//! around them. Must never cite a text that is not masked.
+//! A suspected cause of a backup failure, with citations of the log lines that support it.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cause::{Cause, Confidence};
 use super::evidence::{Form, Line, Log, Sighting};
-use super::line::shown;
+use super::line_text::truncate_for_display;
 use super::probe::PROBE;
 
 /// How many lines are cited for a cause.
-pub(super) const CITED: usize = 3;
+pub(super) const MAX_CITATIONS: usize = 3;
 
-/// A cause that evidence names.
+/// A cause that the evidence points to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Suspect {
     /// The cause.
     pub cause: Cause,
-    /// How sure.
+    /// How strongly the evidence supports the cause.
     pub confidence: Confidence,
-    /// The operations of S3 that the lines name, in order.
+    /// The S3 operations that the lines mention, sorted.
     pub operations: Vec<String>,
-    /// The endpoint that the lines name: host and port.
+    /// The `host:port` that the lines mention.
     pub endpoint: Option<String>,
-    /// The lines that say it best.
+    /// The strongest supporting lines.
+    // RENAME: citations
     pub cites: Vec<Cite>,
-    /// How many lines say it.
+    /// The total number of supporting lines.
     pub count: u64,
-    /// Whether no pod says it, which may have another way to the storage, but a probe or whoever typed a command.
+    /// Whether all evidence comes from probes or manual commands, which may use another network path than the pods.
     pub(super) is_from_outside: bool,
 }
 
 impl Suspect {
-    /// Returns whether a signature was refused and nobody tried the key from here: a proxy that changes requests on the way to
-    /// the storage breaks signatures too, and then a new key changes nothing.
+    /// Returns whether the storage rejected a request signature and no probe confirmed that the key is wrong.
+    ///
+    /// A proxy that modifies requests also breaks signatures, and a new key would not help then.
     pub fn may_be_a_proxy(&self) -> bool {
-        self.cause == Cause::SecretKeyWrong && !self.cites.iter().any(|cite| cite.source.starts_with(PROBE))
+        self.cause == Cause::SecretKeyWrong && !self.cites.iter().any(|citation| citation.source.starts_with(PROBE))
     }
 
-    /// Returns whether nothing but a possibility speaks for the cause, and that from outside of the cluster alone: too little to
-    /// move backups or to change keys.
+    /// Returns whether the cause is only `Possible` and was seen only from outside the cluster.
+    /// That is too little evidence to move backups or rotate keys.
     pub fn is_only_possible_from_here(&self) -> bool {
         self.confidence == Confidence::Possible && self.is_from_outside
     }
 }
 
-/// A line that something rests on.
+/// A line that is quoted as evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Cite")]
+// RENAME: Citation
 pub struct Cite {
-    /// Where: the log, the object, the probe.
+    /// The name of the log, object or probe.
     pub source: String,
-    /// The number of the line, from 1; `None` where it is no line of a log.
+    /// The line number, starting at 1. Null for the status of an object.
     pub line: Option<u64>,
-    /// The text, masked.
+    /// The text, with secrets masked.
     pub text: String,
-    /// The row of the table that it matches.
+    /// The id of the signature (known message pattern) that the line matches.
     pub signature: String,
-    /// Where that row is known from.
+    /// Where the signature is documented.
     pub known_from: String,
 }
 
 impl Cite {
-    /// Returns where the line stands: `pod.log:12`.
+    /// Returns the position of the line, such as `pod.log:12`.
+    // RENAME: position
     pub fn at(&self) -> String {
         self.line.map_or_else(|| self.source.clone(), |line| format!("{}:{line}", self.source))
     }
 
-    /// Returns a line of a log as it is cited for what a row makes of it.
-    pub(super) fn of(log: &Log, sighting: &Sighting, line: &Line) -> Self {
+    pub(super) fn new(log: &Log, sighting: &Sighting, line: &Line) -> Self {
         Self {
             source: log.name.clone(),
             line: (log.about.form != Form::State).then_some(line.number),
-            text: shown(&line.text),
+            text: truncate_for_display(&line.text),
             signature: sighting.signature.id.to_owned(),
             known_from: sighting.signature.source.to_owned(),
         }

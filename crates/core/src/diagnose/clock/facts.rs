@@ -1,4 +1,4 @@
-//! What the clock is read from. Git gives the backup block, a cluster the Backups, a person what neither says.
+//! The input of the risk clock: backup settings from Git, Backup objects from the cluster, and bucket rules from the user.
 
 use std::collections::BTreeMap;
 
@@ -8,64 +8,73 @@ use crate::model::backup::{Backup, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::observed::BackupObject;
 
-/// What the clock is read from.
+/// Everything needed to compute a [`RiskClock`](super::RiskClock).
 #[derive(Debug, Clone)]
 pub struct ClockFacts<'a> {
-    /// The time.
+    /// The current time.
     pub now: Timestamp,
-    /// The backup block: of the cluster where it was looked at, else of Git.
+    /// `spec.backup` from the live cluster if it was read, otherwise from Git.
     pub backup: &'a Backup,
     /// How long the nodes keep binlogs.
     pub binlogs: BinlogExpiry,
-    /// The storages that failed; empty where nobody says.
+    /// The names of the storages that are known to have failed.
+    // RENAME: failed_storages
     pub failed: &'a [String],
-    /// What buckets do by age.
+    /// The bucket's lifecycle and object lock rules.
     pub bucket: BucketRules,
-    /// The schedules that others stand for now.
+    /// The schedules that a recovery has replaced.
     pub replaced: Vec<Replaced>,
-    /// Whether `spec.pause` stands in Git.
+    /// Whether `spec.pause` is set in Git.
     pub is_paused: bool,
-    /// What the cluster shows; `None` where it was not looked at, or could not be read.
+    /// The live state, or `None` if the cluster was not read.
     pub live: Option<Live<'a>>,
-    /// Whether the cluster was asked and could not be read.
+    /// Whether reading the cluster was attempted and failed.
+    // RENAME: read_failed
     pub is_unread: bool,
 }
 
-/// What buckets do by age, as a person says.
+/// The age-based rules of a bucket, as stated by the user.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct BucketRules {
-    /// The days after which a lifecycle rule deletes.
+    /// The number of days after which a lifecycle rule deletes an object.
     pub lifecycle_days: Option<u32>,
-    /// The days for which object lock keeps.
+    /// The number of days for which object lock protects an object.
     pub lock_days: Option<u32>,
 }
 
-/// A schedule that another stands for: what it missed until then is missed all the same.
+/// A schedule that another has replaced. The runs that it missed before then still count.
 #[derive(Debug, Clone)]
+// RENAME: ReplacedSchedule
 pub struct Replaced {
-    /// The schedule as it was.
+    /// The original schedule.
+    // RENAME: original
     pub was: Schedule,
-    /// The name of the other.
+    /// The name of the new schedule.
+    // RENAME: replacement
     pub by: String,
-    /// Until when it ran.
+    /// When the schedule was replaced.
+    // RENAME: replaced_at
     pub until: Timestamp,
 }
 
-/// What the cluster shows.
+/// The state read from the live cluster.
 #[derive(Debug, Clone)]
+// RENAME: LiveBackupState
 pub struct Live<'a> {
-    /// The name of the cluster: Backups of others are left out.
+    /// The name of the cluster. Backups of other clusters are ignored.
     pub cluster: &'a str,
     /// The Backups of its namespace, in any order.
     pub backups: &'a [BackupObject],
-    /// Since when schedules run that no Backup tells it of, by name.
+    /// The start time by schedule name, for schedules whose Backups do not show it.
+    // RENAME: schedule_starts
     pub begun: BTreeMap<String, Timestamp>,
-    /// Whether the operator makes no backups, as it does while a cluster is paused.
+    /// Whether the cluster is paused, in which case the operator makes no backups.
     pub is_paused: bool,
 }
 
 impl<'a> ClockFacts<'a> {
-    /// Returns the facts that Git alone gives.
+    /// Creates the input from Git alone, without live state.
+    // RENAME: from_git
     pub fn of_git(now: Timestamp, backup: &'a Backup, binlogs: BinlogExpiry) -> Self {
         Self {
             now,
@@ -80,12 +89,12 @@ impl<'a> ClockFacts<'a> {
         }
     }
 
-    /// Returns whether the operator makes no backups: the cluster says so where it was looked at, else Git.
+    /// Returns whether the cluster is paused. The live state takes precedence over Git.
     pub(super) fn is_paused(&self) -> bool {
         self.live.as_ref().map_or(self.is_paused, |live| live.is_paused)
     }
 
-    /// Returns the Backups of the cluster, where it was looked at.
+    /// Returns the cluster's Backups, or `None` if the cluster was not read.
     pub(super) fn backups(&self) -> Option<impl Iterator<Item = &'a BackupObject> + Clone + use<'a>> {
         let live = self.live.as_ref()?;
         let backups = live.backups;
@@ -93,10 +102,10 @@ impl<'a> ClockFacts<'a> {
         Some(backups.iter().filter(move |backup| backup.cluster == cluster))
     }
 
-    /// Returns the names of Backups that are being deleted, in order.
+    /// Returns the sorted names of the Backups that are being deleted.
     pub(super) fn terminating(&self) -> Vec<String> {
-        let gone = self.backups().into_iter().flatten().filter(|backup| backup.meta.deleted.is_some());
-        let mut names: Vec<String> = gone.map(|backup| backup.meta.name.clone()).collect();
+        let terminating = self.backups().into_iter().flatten().filter(|backup| backup.meta.deleted.is_some());
+        let mut names: Vec<String> = terminating.map(|backup| backup.meta.name.clone()).collect();
         names.sort();
         names
     }

@@ -1,5 +1,7 @@
-//! Runs that were due and gave no backup. The operator makes a Backup within the minute that is due, and none at all while
-//! the cluster is not ready (docs/operator.md 12.14): such a run leaves nothing but its absence.
+//! Counts the scheduled runs that produced no backup.
+//!
+//! The operator creates a Backup object within the minute in which a run is due. While the cluster is not ready it
+//! creates none (docs/operator.md 12.14), so such runs can only be found by comparing the cron with the Backups.
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -10,65 +12,62 @@ use crate::model::backup::Schedule;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState};
 
-/// How long after its minute began a run is given to make its Backup.
+/// How long after its due time a run may take to create its Backup.
 const GRACE: SignedDuration = SignedDuration::from_mins(2);
-/// The most runs that are counted.
-const MOST: usize = 100_000;
+/// Bounds the work for a frequent schedule with a long outage.
+const MAX_RUNS: usize = 100_000;
 
-/// What a schedule missed since its newest good backup, or since its first one where none succeeded.
+/// The runs that a schedule missed since its last successful backup, or since its first Backup if none succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MissedRuns {
-    /// From when runs are counted.
+    /// The start of the counted period.
     pub since: Timestamp,
     /// Runs that were due and made no Backup object.
     pub without_backup: u32,
-    /// The minute of the first of them.
+    /// The due time of the first run without a Backup.
     pub first_without: Option<Timestamp>,
-    /// The minute of the last of them.
+    /// The due time of the last run without a Backup.
     pub last_without: Option<Timestamp>,
     /// Runs whose Backup failed.
     pub failed: u32,
-    /// When the first of them was made.
+    /// The creation time of the first failed Backup.
     pub first_failed: Option<Timestamp>,
-    /// When the last of them was made.
+    /// The creation time of the last failed Backup.
     pub last_failed: Option<Timestamp>,
-    /// Runs whose Backup has not come to an end.
+    /// Runs whose Backup has not finished.
     pub unfinished: u32,
 }
 
 impl MissedRuns {
-    /// Returns how many runs gave no backup.
+    /// Returns the number of runs that were skipped or failed.
     pub fn count(&self) -> u32 {
         self.without_backup + self.failed
     }
 }
 
-/// Returns what a schedule missed by runs that were due until a moment; `None` where nobody looked, or where it is not known since when it runs.
-pub(super) fn missed(facts: &ClockFacts<'_>, schedule: &Schedule, cron: &Cron, until: Timestamp) -> Option<MissedRuns> {
+/// Counts the missed runs that were due up to `until`.
+/// Returns `None` if the cluster was not read or the start of the schedule is unknown.
+pub(super) fn count_missed_runs(
+    facts: &ClockFacts<'_>,
+    schedule: &Schedule,
+    cron: &Cron,
+    until: Timestamp,
+) -> Option<MissedRuns> {
     let live = facts.live.as_ref()?;
-    let mut own: Vec<(Timestamp, &BackupObject)> = facts
+    let mut backups: Vec<(Timestamp, &BackupObject)> = facts
         .backups()?
         .filter(|backup| backup.schedule.as_deref() == Some(schedule.name.as_str()))
         .filter_map(|backup| Some((backup.meta.created?, backup)))
         .collect();
-    own.sort_by(|a, b| (a.0, &a.1.meta.name).cmp(&(b.0, &b.1.meta.name)));
-    let since = since(live, schedule, &own)?;
-    let mut without = Vec::new();
+    backups.sort_by(|a, b| (a.0, &a.1.meta.name).cmp(&(b.0, &b.1.meta.name)));
+
+    let since = period_start(live, schedule, &backups)?;
+    let until = facts.now.checked_sub(GRACE).ok()?.min(until);
+    let skipped = if live.is_paused { Vec::new() } else { runs_without_backup(cron, since, until, &backups) };
+
     let mut failed = Vec::new();
     let mut unfinished = 0;
-    let settled = facts.now.checked_sub(GRACE).ok()?.min(until);
-    let mut runs = cron.runs_after(since).peekable();
-    let mut later = own.iter().skip_while(|(created, _)| *created <= since).peekable();
-    for _ in 0..MOST {
-        let Some(run) = runs.next().filter(|run| *run <= settled && !live.is_paused) else { break };
-        let end = run.saturating_add(GRACE).unwrap_or(Timestamp::MAX);
-        let end = runs.peek().map_or(end, |next| end.min(*next));
-        while later.next_if(|(created, _)| *created < run).is_some() {}
-        if later.next_if(|(created, _)| *created < end).is_none() {
-            without.push(run);
-        }
-    }
-    for (created, backup) in own.iter().filter(|(created, _)| *created > since) {
+    for (created, backup) in backups.iter().filter(|(created, _)| *created > since) {
         match backup.state {
             BackupState::Failed => failed.push(*created),
             BackupState::Succeeded => {}
@@ -78,9 +77,9 @@ pub(super) fn missed(facts: &ClockFacts<'_>, schedule: &Schedule, cron: &Cron, u
     let count = |runs: &[Timestamp]| u32::try_from(runs.len()).unwrap_or(u32::MAX);
     Some(MissedRuns {
         since,
-        without_backup: count(&without),
-        first_without: without.first().copied(),
-        last_without: without.last().copied(),
+        without_backup: count(&skipped),
+        first_without: skipped.first().copied(),
+        last_without: skipped.last().copied(),
         failed: count(&failed),
         first_failed: failed.first().copied(),
         last_failed: failed.last().copied(),
@@ -88,11 +87,38 @@ pub(super) fn missed(facts: &ClockFacts<'_>, schedule: &Schedule, cron: &Cron, u
     })
 }
 
-/// Returns from when runs are counted: since the newest good backup began, else just before the first Backup, and never
-/// before the schedule was there.
-fn since(live: &Live<'_>, schedule: &Schedule, own: &[(Timestamp, &BackupObject)]) -> Option<Timestamp> {
-    let good = own.iter().rev().find(|(_, backup)| backup.state == BackupState::Succeeded).map(|(created, _)| *created);
-    let first = || own.first().and_then(|(created, _)| created.checked_sub(GRACE).ok());
-    let begun = live.begun.get(&schedule.name).copied();
-    good.or_else(first).max(begun)
+/// Returns the due times for which no Backup was created. `backups` must be sorted by creation time.
+fn runs_without_backup(
+    cron: &Cron,
+    since: Timestamp,
+    until: Timestamp,
+    backups: &[(Timestamp, &BackupObject)],
+) -> Vec<Timestamp> {
+    let mut runs = cron.runs_after(since).peekable();
+    let mut creation_times =
+        backups.iter().map(|(created, _)| *created).skip_while(|created| *created <= since).peekable();
+
+    let mut skipped = Vec::new();
+    for _ in 0..MAX_RUNS {
+        let Some(due) = runs.next_if(|due| *due <= until) else { break };
+        // A Backup belongs to this run if it was created within the grace period and before the next run.
+        let grace_end = due.saturating_add(GRACE).unwrap_or(Timestamp::MAX);
+        let window_end = runs.peek().map_or(grace_end, |next| grace_end.min(*next));
+
+        while creation_times.next_if(|created| *created < due).is_some() {}
+        if creation_times.next_if(|created| *created < window_end).is_none() {
+            skipped.push(due);
+        }
+    }
+    skipped
+}
+
+/// Returns when the last successful backup started, or else a time just before the first Backup.
+/// The result is never earlier than the start of the schedule.
+fn period_start(live: &Live<'_>, schedule: &Schedule, backups: &[(Timestamp, &BackupObject)]) -> Option<Timestamp> {
+    let last_success =
+        backups.iter().rev().find(|(_, backup)| backup.state == BackupState::Succeeded).map(|(created, _)| *created);
+    let before_first_backup = || backups.first().and_then(|(created, _)| created.checked_sub(GRACE).ok());
+    let schedule_start = live.begun.get(&schedule.name).copied();
+    last_success.or_else(before_first_backup).max(schedule_start)
 }

@@ -1,19 +1,19 @@
-//! The risk clock: what is restorable, what would be lost now, which runs were missed, what expires when. Stands beside the
-//! cause in a diagnosis and in `status`; `now` comes in. Must never be more precise than its facts: what was not looked at
-//! is said to be unknown, what is believed is listed as an assumption.
+//! The risk clock, shown by `diagnose` and `status`: how much data would be lost now, which scheduled runs were missed,
+//! and when backups and binlogs expire.
+//!
+//! The result lists everything that was not checked as an unknown or an assumption.
 
-mod assume;
+mod caveats;
+mod deadlines;
 mod facts;
-mod good;
 mod missed;
-mod retention;
-mod until;
+mod restore_points;
 
-pub use assume::{assumptions, unknowns, warnings};
+pub use caveats::{assumptions, unknowns, warnings};
+pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
 pub use facts::{BucketRules, ClockFacts, Live, Replaced};
-pub use good::{Good, Pitr, PitrState, Restorable};
 pub use missed::MissedRuns;
-pub use until::{ActBefore, BinlogClock, Expiries, FirstLoss};
+pub use restore_points::{Good, Pitr, PitrState, Restorable};
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -22,57 +22,57 @@ use serde::{Deserialize, Serialize};
 use crate::model::backup::Schedule;
 use crate::model::cron::Cron;
 
-/// How much time there is. Reports hand it on as it is: the names of its fields are a contract.
+/// How much data is at risk and how much time is left to act. The field names are part of the JSON output.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RiskClock {
-    /// When this was read.
+    /// When the clock was computed.
     pub at: Timestamp,
-    /// What it was read from.
+    /// The source of the data.
     pub from: ClockFrom,
-    /// The newest backup that succeeded and is not being deleted; null where there is none, or nobody looked.
+    /// The newest successful backup that is not being deleted. Null if there is none or the cluster was not read.
     pub newest_backup: Option<Good>,
-    /// The oldest of them.
+    /// The oldest such backup.
     pub oldest_backup: Option<Good>,
-    /// The newest one that lies on no failed storage, where the newest of all lies on one.
+    /// If the newest backup is on a failed storage, the newest one that is not.
     pub newest_elsewhere: Option<Good>,
     /// Point-in-time recovery.
     pub point_in_time: Pitr,
     /// The newest point that a restore could reach.
     pub restorable: Option<Restorable>,
-    /// The newest point that needs no failed storage, where that one needs one; null where there is none.
+    /// If `restorable` needs a failed storage, the newest restore point that does not.
     pub restorable_without_failed: Option<Restorable>,
-    /// What would be lost now, in seconds since the newest point.
+    /// The seconds since the newest restore point. Changes in this period would be lost.
     pub at_risk_seconds: Option<i64>,
-    /// The schedules, in the order of the backup block; then those that were replaced and missed runs before.
+    /// The schedules in the order of `spec.backup`, followed by replaced schedules that missed runs.
     pub schedules: Vec<ScheduleClock>,
     /// The names of backups that are being deleted.
     pub being_deleted: Vec<String>,
-    /// When age deletes backups.
+    /// When the bucket's lifecycle rule deletes backups.
     pub lifecycle: Option<Expiries>,
-    /// When the nodes may purge binlogs; null where none are collected.
+    /// When the database nodes may purge binlogs. Null if no binlog storage is configured.
     pub binlogs: Option<BinlogClock>,
-    /// Until when something has to be done, where that is known.
+    /// The earliest known deadline.
     pub act_before: Option<ActBefore>,
-    /// What keeps runs from being made, or the operator from running.
+    /// Settings that prevent scheduled backups or crash the operator.
     #[serde(default)]
     pub warnings: Vec<String>,
-    /// What is not known.
+    /// Questions that the available data cannot answer.
     pub unknown: Vec<String>,
-    /// What is believed.
+    /// Assumptions that were not checked.
     pub assumptions: Vec<String>,
 }
 
-/// What a clock was read from.
+/// The source of the data in a risk clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ClockFrom {
-    /// The backup block in Git alone.
+    /// Only `spec.backup` in Git.
     Git,
     /// The cluster and its Backups.
     Cluster,
 }
 
-/// One schedule.
+/// The status of one backup schedule.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ScheduleClock {
     /// Its name.
@@ -81,80 +81,103 @@ pub struct ScheduleClock {
     pub storage: String,
     /// Its cron.
     pub cron: String,
-    /// When it is due again; null where it never is, its cron cannot be read, the cluster is paused, or another stands for it.
+    /// The next due time. Null if the cron is invalid or never due, the cluster is paused, or the schedule was replaced.
     pub next: Option<Timestamp>,
-    /// When its newest good backup was complete.
+    /// When its newest successful backup completed.
     pub last_good: Option<Timestamp>,
-    /// What it missed since; null where nobody can tell.
+    /// The runs missed since then. Null if unknown.
     pub missed: Option<MissedRuns>,
-    /// How many good backups its retention keeps; null: all.
+    /// How many successful backups retention keeps. Null means all.
     pub keeps: Option<u64>,
     /// Whether retention deletes the data with the Backup.
     pub deletes_data: bool,
-    /// The backup that goes after its next good run.
+    /// The backup that retention deletes after the next successful run.
     pub evicts: Option<String>,
 }
 
-/// Reads the clock.
+/// Computes the risk clock.
+// RENAME: compute
 pub fn read(facts: &ClockFacts<'_>) -> RiskClock {
-    let goods = good::goods(facts);
-    let (restorable, restorable_without_failed) = good::restorable(facts);
-    let lifecycle = until::expiries(facts, &goods);
-    let binlogs = until::binlogs(facts, restorable.as_ref());
-    let schedules = facts.backup.schedules.iter().map(|schedule| of_schedule(facts, schedule, &goods));
-    let replaced = facts.replaced.iter().filter_map(|replaced| of_replaced(facts, replaced, &goods));
-    let lost = |point: &Restorable| facts.now.duration_since(point.at).max(SignedDuration::ZERO).as_secs();
+    let backups = restore_points::successful_backups(facts);
+    let (restorable, restorable_without_failed) = restore_points::newest_restore_points(facts);
+    let lifecycle = deadlines::backup_expiries(facts, &backups);
+    let binlogs = deadlines::binlog_clock(facts, restorable.as_ref());
+    let schedules = facts.backup.schedules.iter().map(|schedule| schedule_clock(facts, schedule, &backups));
+    let replaced = facts.replaced.iter().filter_map(|replaced| replaced_schedule_clock(facts, replaced, &backups));
+    let age_in_seconds = |point: &Restorable| facts.now.duration_since(point.at).max(SignedDuration::ZERO).as_secs();
     RiskClock {
         at: facts.now,
         from: if facts.live.is_some() { ClockFrom::Cluster } else { ClockFrom::Git },
-        newest_backup: goods.last().cloned(),
-        oldest_backup: goods.first().cloned(),
-        newest_elsewhere: good::elsewhere(facts, &goods),
-        point_in_time: good::pitr(facts),
-        at_risk_seconds: restorable.as_ref().map(lost),
+        newest_backup: backups.last().cloned(),
+        oldest_backup: backups.first().cloned(),
+        newest_elsewhere: restore_points::newest_on_working_storage(facts, &backups),
+        point_in_time: restore_points::pitr_coverage(facts),
+        at_risk_seconds: restorable.as_ref().map(age_in_seconds),
         restorable,
         restorable_without_failed,
         schedules: schedules.chain(replaced).collect(),
         being_deleted: facts.terminating(),
         lifecycle,
         binlogs,
-        act_before: until::act_before(facts.now, lifecycle, binlogs),
+        act_before: deadlines::earliest_deadline(facts.now, lifecycle, binlogs),
         warnings: warnings(facts),
         unknown: unknowns(facts),
         assumptions: assumptions(facts),
     }
 }
 
-/// Reads the clock of one schedule.
-fn of_schedule(facts: &ClockFacts<'_>, schedule: &Schedule, goods: &[Good]) -> ScheduleClock {
+fn schedule_clock(facts: &ClockFacts<'_>, schedule: &Schedule, backups: &[Good]) -> ScheduleClock {
     let cron = Cron::parse(&schedule.cron);
-    let own = |good: &&Good| good.schedule.as_deref() == Some(schedule.name.as_str());
+    let scheduled: Vec<&Good> =
+        backups.iter().filter(|backup| backup.schedule.as_ref() == Some(&schedule.name)).collect();
     let (keeps, deletes_data) = schedule.keeps();
+    let next = match &cron {
+        Some(cron) if !facts.is_paused() => cron.runs_after(facts.now).next(),
+        _ => None,
+    };
     ScheduleClock {
         name: schedule.name.clone(),
         storage: schedule.storage.clone(),
         cron: schedule.cron.clone(),
-        next: cron.as_ref().filter(|_| !facts.is_paused()).and_then(|cron| cron.runs_after(facts.now).next()),
-        last_good: goods.iter().rfind(own).map(|good| good.at),
-        missed: cron.as_ref().and_then(|cron| missed::missed(facts, schedule, cron, facts.now)),
+        next,
+        last_good: scheduled.last().map(|backup| backup.at),
+        missed: cron.as_ref().and_then(|cron| missed::count_missed_runs(facts, schedule, cron, facts.now)),
         keeps,
         deletes_data,
-        evicts: retention::evicted(keeps, goods.iter().filter(own)),
+        evicts: next_evicted(keeps, &scheduled),
     }
 }
 
-/// Reads the clock of a schedule that another stands for, as long as that one gave no backup; `None` where it missed nothing.
-fn of_replaced(facts: &ClockFacts<'_>, replaced: &Replaced, goods: &[Good]) -> Option<ScheduleClock> {
-    let was = &replaced.was;
-    let missed = missed::missed(facts, was, &Cron::parse(&was.cron)?, replaced.until);
-    let missed = missed.filter(|missed| missed.count() > 0)?;
-    let is_over = goods.iter().any(|good| good.schedule.as_deref() == Some(replaced.by.as_str()));
-    let before =
-        ScheduleClock { next: None, keeps: None, deletes_data: false, evicts: None, ..of_schedule(facts, was, goods) };
-    (!is_over).then_some(ScheduleClock { missed: Some(missed), ..before })
+/// Returns the backup that retention deletes after one more successful run. `backups` is sorted oldest first.
+///
+/// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md 0).
+fn next_evicted(keep_count: Option<u64>, backups: &[&Good]) -> Option<String> {
+    if (backups.len() as u64) < keep_count? {
+        return None;
+    }
+    backups.first().map(|oldest| oldest.name.clone())
+}
+
+/// Returns the status of a replaced schedule if it missed runs and its replacement has not yet made a backup.
+fn replaced_schedule_clock(facts: &ClockFacts<'_>, replaced: &Replaced, backups: &[Good]) -> Option<ScheduleClock> {
+    let original = &replaced.was;
+    let cron = Cron::parse(&original.cron)?;
+    let missed = missed::count_missed_runs(facts, original, &cron, replaced.until)?;
+    let replacement_succeeded = backups.iter().any(|backup| backup.schedule.as_ref() == Some(&replaced.by));
+    if missed.count() == 0 || replacement_succeeded {
+        return None;
+    }
+    Some(ScheduleClock {
+        missed: Some(missed),
+        next: None,
+        keeps: None,
+        deletes_data: false,
+        evicts: None,
+        ..schedule_clock(facts, original, backups)
+    })
 }
 
 #[cfg(test)]
-mod laws;
+mod properties;
 #[cfg(test)]
 mod tests;

@@ -1,5 +1,4 @@
-//! One line as people pasted it: terminal colours and quoting taken off, secrets masked, cut to what can be shown; and the
-//! facts that stand in it beside the cause, such as the operation and the endpoint.
+//! Text helpers for a single log line: unescaping, shortening, and extracting the S3 operation and endpoint.
 
 use std::sync::LazyLock;
 
@@ -7,20 +6,20 @@ use regex::{Captures, Regex};
 
 use crate::model::location::authority_of;
 
-/// The most bytes of a line that are looked at around what was found in it.
+/// The maximum number of bytes around a match that are examined.
 pub(super) const WINDOW: usize = 4096;
-/// The most characters of a line that are shown.
-const SHOWN: usize = 240;
+/// The maximum number of characters of a line in a report.
+const MAX_DISPLAY_CHARS: usize = 240;
 
 /// `when calling the PutObject operation`.
 static OPERATION: LazyLock<Regex> =
     LazyLock::new(|| regex(r"(?:when calling the |operation error S3: )([A-Za-z0-9]{2,40})\b"));
 /// A URL up to its path.
 static URL: LazyLock<Regex> = LazyLock::new(|| regex(r#"(?i)https?://[^\s"'/\\<>,;)]+"#));
-/// Any URL, its scheme apart; a host that is being looked up.
+/// Matches a URL (capturing its scheme) and the host of a DNS lookup.
 static NAMES: LazyLock<[Regex; 2]> =
     LazyLock::new(|| [regex(r#"(?i)\b((?:https?|s3)://)[^\s"'\\<>,;)]+"#), regex(r"(\blookup )\S+")]);
-/// What an operation of a Go client, `mc` or xbcloud is in S3's words.
+/// Maps phrases of Go clients, `mc` and xbcloud to S3 operations.
 const OPERATIONS: [(&str, &str); 7] = [
     ("failed to upload object", "PutObject"),
     ("put object", "PutObject"),
@@ -31,20 +30,20 @@ const OPERATIONS: [(&str, &str); 7] = [
     ("bucket exists", "HeadBucket"),
 ];
 
-/// Returns a masked line without the quoting of what was quoted once more, as the table reads it.
+/// Removes one level of escaping from double quotes.
 pub(super) fn unquoted(line: &str) -> String {
-    // Logs in JSON and xtrace write quotes so.
+    // JSON logs and shell traces escape quotes this way.
     line.replace("\\\"", "\"")
 }
 
 /// Returns the part of a masked line around an offset.
-pub(super) fn around(line: &str, at: usize) -> &str {
-    let (start, end) = window(line.len(), at);
+pub(super) fn around(line: &str, offset: usize) -> &str {
+    let (start, end) = window(line.len(), offset);
     line[line.ceil_char_boundary(start)..line.floor_char_boundary(end)].trim()
 }
 
-/// Returns a line without the names that people chose, hosts, buckets and keys of URLs, which may be any words; URLs of the
-/// Kubernetes API stay, since they tell who is asked.
+/// Replaces URLs and hosts with placeholders, because user-chosen names could match a signature by accident.
+/// Kubernetes API URLs are kept, because they identify the server.
 pub(super) fn without_names(line: &str) -> String {
     let [url, lookup] = &*NAMES;
     let bare = url.replace_all(line, |found: &Captures<'_>| {
@@ -54,16 +53,16 @@ pub(super) fn without_names(line: &str) -> String {
     if bare.contains("://url") { lookup.replace_all(&bare, "${1}host").into_owned() } else { bare.into_owned() }
 }
 
-/// Returns the bounds of what is looked at.
-fn window(length: usize, at: usize) -> (usize, usize) {
+/// Returns the start and end of a range of at most `WINDOW` bytes around an offset.
+fn window(length: usize, offset: usize) -> (usize, usize) {
     if length <= WINDOW {
         return (0, length);
     }
-    let start = at.saturating_sub(WINDOW / 2).min(length - WINDOW);
+    let start = offset.saturating_sub(WINDOW / 2).min(length - WINDOW);
     (start, start + WINDOW)
 }
 
-/// Returns the operation of S3 that a line names.
+/// Returns the S3 operation that a line mentions.
 pub(super) fn operation(line: &str) -> Option<String> {
     if let Some(found) = OPERATION.captures(line) {
         return Some(found[1].to_owned());
@@ -82,17 +81,17 @@ pub(super) fn authorities(line: &str) -> impl Iterator<Item = String> {
     URL.find_iter(line).map(|found| authority_of(found.as_str().trim_end_matches([':', '.'])))
 }
 
-/// Returns a masked line as it is shown: the part around a text, when the whole is too long.
-pub(super) fn shown(line: &str) -> String {
+/// Trims a line and truncates it for display.
+pub(super) fn truncate_for_display(line: &str) -> String {
     let line = line.trim();
-    if line.chars().count() <= SHOWN {
+    if line.chars().count() <= MAX_DISPLAY_CHARS {
         return line.to_owned();
     }
-    let kept: String = line.chars().take(SHOWN).collect();
+    let kept: String = line.chars().take(MAX_DISPLAY_CHARS).collect();
     format!("{kept}…")
 }
 
-/// Returns a pattern of this room. Its digits and letters are ASCII: those of all scripts take several times as long to compile.
+/// Compiles a constant pattern with ASCII-only `\d` and `\w`. The Unicode classes take several times as long to compile.
 pub(super) fn regex(pattern: &str) -> Regex {
     let pattern = pattern.replace(r"\d", "[0-9]").replace(r"\w", "[0-9A-Za-z_]");
     Regex::new(&pattern).expect("the pattern is a constant that the tests compile")
@@ -109,8 +108,8 @@ mod tests {
         assert_eq!(unquoted(&line), "error: secret \"x\" not found");
         assert_eq!(bare(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
         let long = format!("{}AccessDenied{}", "\u{e4}".repeat(5_000), "b".repeat(10_000));
-        let shown = around(&long, 10_000);
-        assert!(shown.contains("AccessDenied") && shown.len() <= WINDOW, "{}", shown.len());
+        let excerpt = around(&long, 10_000);
+        assert!(excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW, "{}", excerpt.len());
     }
 
     #[test]

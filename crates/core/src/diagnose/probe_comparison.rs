@@ -1,62 +1,65 @@
-//! Two places to look from: the pods, whose logs were kept, and this machine, which probed. Comes after the logs are judged:
-//! what each probe alone says, and where logs and probe do not fit together, which is a result of its own. What a probe did
-//! not try must never speak against the logs.
+//! Compares the logs of the pods with the probes (test requests) sent from this machine.
+//!
+//! A disagreement is reported to the user. A probe only contradicts the logs if it tried the operation that failed.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cause::{Cause, Confidence, Side};
-use super::evidence::{Heard, Log};
-use super::judge::judged;
-use super::party::Places;
-use super::probe::{is_probe, probed, proofs};
+use super::evidence::{DatedLog, Log};
+use super::judge::judge_logs;
+use super::line_subject::StorageHosts;
+use super::probe::{is_probe, probed_storage, proofs};
 use super::signature::{Proof, Says};
 use super::suspect::Suspect;
 
-/// What a probe found of one place.
+/// The result of probing one location.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "PlaceSeen")]
+// RENAME: ProbeSummary
 pub struct PlaceSeen {
-    /// The storage, where the probe was of one.
+    /// The storage name, if a named storage was probed.
     pub storage: Option<String>,
-    /// What its probe alone says.
+    /// The cause according to this probe alone.
     pub cause: Cause,
-    /// How sure.
+    /// How strongly the probe supports the cause.
     pub confidence: Confidence,
-    /// Whether an answer was an error, or did not come.
+    /// Whether a request failed or got no response.
     #[serde(default)]
     pub has_errors: bool,
-    /// Whether a server of S3 answers there.
+    /// Whether an S3 server responded.
     #[serde(default)]
     pub answers: bool,
-    /// Its steps in order.
+    /// The steps of the probe, in order.
     pub summary: String,
 }
 
-/// That logs and probe do not fit together.
+/// A disagreement between the logs and the probe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Contradiction {
-    /// How.
+    /// The kind of disagreement.
     pub kind: Mismatch,
-    /// What the logs say.
+    /// The cause according to the logs.
     pub logs: Cause,
-    /// What the probe says.
+    /// The cause according to the probe.
     pub probe: Cause,
 }
 
-/// How logs and probe do not fit together.
+/// How the logs and the probe disagree.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Mismatch {
-    /// The logs blame the storage for what the probe saw working.
+    /// The logs show a failure of an operation that worked in the probe.
     OnlyTheLogs,
-    /// The logs blame nothing, the probe does.
+    /// The logs are healthy, but the probe failed.
     OnlyTheProbe,
-    /// Each blames something else.
+    /// The logs and the probe show different causes.
     Different,
 }
 
 impl Contradiction {
-    /// Returns what that means, in a sentence.
+    /// Explains the disagreement in one sentence.
+    // RENAME: explanation
     pub fn says(&self) -> String {
         let logs = self.logs.name();
         let probe = self.probe.name();
@@ -74,13 +77,13 @@ impl Contradiction {
     }
 }
 
-/// Returns what each probe found, judged by itself.
-pub(super) fn places(logs: &[Log]) -> Vec<PlaceSeen> {
+/// Diagnoses each probe on its own.
+pub(super) fn summarize_probes(logs: &[Log]) -> Vec<PlaceSeen> {
     let probes = logs.iter().filter(|log| is_probe(&log.name));
-    let seen = |log: &Log| {
-        let leading = judged(&[Heard::now(log)], &Places::default()).leading;
+    let summarize = |log: &Log| {
+        let leading = judge_logs(&[DatedLog::current(log)], &StorageHosts::default()).leading;
         PlaceSeen {
-            storage: probed(&log.name).map(str::to_owned),
+            storage: probed_storage(&log.name).map(str::to_owned),
             cause: leading.cause,
             confidence: leading.confidence,
             has_errors: log.says(Says::Failed),
@@ -88,21 +91,22 @@ pub(super) fn places(logs: &[Log]) -> Vec<PlaceSeen> {
             summary: log.summary.clone(),
         }
     };
-    probes.map(seen).collect()
+    probes.map(summarize).collect()
 }
 
-/// Returns where logs and probe of the failed storage do not fit together.
-pub(super) fn contradiction(heard: &[Heard<'_>], known: &Places) -> Option<Contradiction> {
-    let (probes, logs): (Vec<Heard<'_>>, Vec<Heard<'_>>) =
-        heard.iter().copied().partition(|heard| is_probe(&heard.log.name));
-    if probes.is_empty() || logs.iter().all(|heard| heard.log.sightings.is_empty()) {
+/// Diagnoses the probes and the other logs separately, and returns their disagreement, if any.
+pub(super) fn find_contradiction(dated: &[DatedLog<'_>], hosts: &StorageHosts) -> Option<Contradiction> {
+    let (probes, logs): (Vec<DatedLog<'_>>, Vec<DatedLog<'_>>) =
+        dated.iter().copied().partition(|dated| is_probe(&dated.log.name));
+    if probes.is_empty() || logs.iter().all(|dated| dated.log.sightings.is_empty()) {
         return None;
     }
-    let proofs: Vec<Proof> = probes.iter().flat_map(|heard| proofs(heard.log)).collect();
-    let logs = judged(&logs, known).leading;
-    let probe = judged(&probes, known).leading;
-    let is_blamed = |suspect: &Suspect| suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible;
-    let kind = match (is_blamed(&logs), is_blamed(&probe)) {
+    let proofs: Vec<Proof> = probes.iter().flat_map(|dated| proofs(dated.log)).collect();
+    let logs = judge_logs(&logs, hosts).leading;
+    let probe = judge_logs(&probes, hosts).leading;
+    let shows_failure =
+        |suspect: &Suspect| suspect.cause.side() != Side::None && suspect.confidence > Confidence::Possible;
+    let kind = match (shows_failure(&logs), shows_failure(&probe)) {
         (true, false) if proofs.iter().any(|proof| refutes(*proof, &logs)) => Mismatch::OnlyTheLogs,
         (false, true) if logs.cause == Cause::Healthy => Mismatch::OnlyTheProbe,
         (true, true) if logs.cause != probe.cause => Mismatch::Different,
@@ -111,12 +115,12 @@ pub(super) fn contradiction(heard: &[Heard<'_>], known: &Places) -> Option<Contr
     Some(Contradiction { kind, logs: logs.cause, probe: probe.cause })
 }
 
-/// Returns whether a proof speaks against a cause that logs name.
+/// Returns whether the access that a probe proved contradicts the cause found in the logs.
 fn refutes(proof: Proof, logs: &Suspect) -> bool {
     let only_reads =
         || logs.operations.iter().all(|operation| operation.starts_with("Head") || operation.starts_with("List"));
     match logs.cause {
-        cause if cause.is_of_the_way() => true,
+        cause if cause.is_connection_failure() => true,
         Cause::AccessKeyUnknown
         | Cause::SecretKeyWrong
         | Cause::TokenExpired
@@ -139,15 +143,15 @@ mod tests {
     use super::*;
     use crate::model::probe::ProbeLog;
 
-    /// A probe that was refused.
+    /// The output of a probe whose connection was refused.
     const REFUSED: &str = "connection: http://minio:9000 (10.0.0.1): Connection refused (os error 111)\nprobe: summary connection refused\n";
-    /// A probe that went well.
-    const FINE: &str = "probe: the endpoint answers\nprobe: every step was answered as it should be; no write was tried\nprobe: summary all ok\n";
-    /// What a pod said.
+    /// The output of a successful read-only probe.
+    const READS_SUCCEED: &str = "probe: the endpoint answers\nprobe: every step was answered as it should be; no write was tried\nprobe: summary all ok\n";
+    /// The log of a pod whose upload was denied.
     const DENIED: &str = "An error occurred (AccessDenied) when calling the PutObject operation: Access Denied.\n";
 
-    /// Returns what logs by name say of a failed storage.
-    fn said(storage: Option<&str>, logs: &[(&str, &str)]) -> super::super::Diagnosis {
+    /// Diagnoses `(name, text)` logs, with `storage` as the failed storage.
+    fn diagnose_logs(storage: Option<&str>, logs: &[(&str, &str)]) -> super::super::Diagnosis {
         let read = |(name, text): &(&str, &str)| {
             if is_probe(name) {
                 return probed_log(name, &ProbeLog::saved(text));
@@ -161,36 +165,39 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_of_another_storage_is_no_evidence_of_the_failed_one() {
-        let a = probe_of("minio-a");
-        let b = probe_of("minio-b");
-        let logs = [(a.as_str(), FINE), (b.as_str(), REFUSED)];
-        let of_a = said(Some("minio-a"), &logs);
-        assert_eq!((of_a.leading.cause, of_a.leading.confidence), (Cause::Healthy, Confidence::Possible));
-        let seen: Vec<_> =
-            of_a.places.iter().map(|seen| (seen.storage.as_deref(), seen.cause, &*seen.summary)).collect();
-        let want = [
+    fn probe_of_another_storage_does_not_affect_the_cause() {
+        let name_a = probe_of("minio-a");
+        let name_b = probe_of("minio-b");
+        let logs = [(name_a.as_str(), READS_SUCCEED), (name_b.as_str(), REFUSED)];
+        let diagnosis = diagnose_logs(Some("minio-a"), &logs);
+        assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Possible));
+        let summary: Vec<_> = diagnosis
+            .places
+            .iter()
+            .map(|summary| (summary.storage.as_deref(), summary.cause, &*summary.summary))
+            .collect();
+        let expected = [
             (Some("minio-a"), Cause::Healthy, "all ok"),
             (Some("minio-b"), Cause::EndpointUnreachable, "connection refused"),
         ];
-        assert_eq!(seen, want);
-        assert_eq!(said(Some("minio-b"), &logs).leading.cause, Cause::EndpointUnreachable);
+        assert_eq!(summary, expected);
+        assert_eq!(diagnose_logs(Some("minio-b"), &logs).leading.cause, Cause::EndpointUnreachable);
     }
 
     #[test]
-    fn what_worked_from_here_speaks_against_logs_only_as_far_as_it_was_tried() {
+    fn probe_contradicts_logs_only_for_operations_it_tried() {
         let mismatch = |pod: &str, probe: &str| {
-            said(None, &[("pod.log", pod), (PROBE, probe)]).contradiction.map(|found| (found.kind, found.logs))
+            diagnose_logs(None, &[("pod.log", pod), (PROBE, probe)]).contradiction.map(|found| (found.kind, found.logs))
         };
         let timeout = "Connect timeout on endpoint URL: \"http://minio:9000/b\"\n";
-        assert_eq!(mismatch(timeout, FINE), Some((Mismatch::OnlyTheLogs, Cause::EndpointUnreachable)));
+        assert_eq!(mismatch(timeout, READS_SUCCEED), Some((Mismatch::OnlyTheLogs, Cause::EndpointUnreachable)));
         assert_eq!(
             mismatch(timeout, "probe: the endpoint answers\n").map(|(kind, _)| kind),
             Some(Mismatch::OnlyTheLogs)
         );
         // A write was not tried.
-        assert_eq!(mismatch(DENIED, FINE), None);
-        let wrote = FINE.replace("; no write was tried", ", the marker's too");
+        assert_eq!(mismatch(DENIED, READS_SUCCEED), None);
+        let wrote = READS_SUCCEED.replace("; no write was tried", ", the marker's too");
         assert_eq!(mismatch(DENIED, &wrote), Some((Mismatch::OnlyTheLogs, Cause::AccessDenied)));
         assert_eq!(
             mismatch("Backup was finished successfully\n", REFUSED).map(|(kind, _)| kind),

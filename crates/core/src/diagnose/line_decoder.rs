@@ -1,5 +1,7 @@
-//! Bytes of a file → lines as programs logged them: UTF-16, as some shells redirect, becomes UTF-8, and what a person pasted
-//! is cleaned where it is small enough to be a paste. Must never hold more than that back, nor cut a line within a secret.
+//! Splits the bytes of a log into complete lines, with bounded memory.
+//!
+//! UTF-16, which some shells write on redirection, is converted to UTF-8. Input that is small enough to have been
+//! pasted can be buffered and cleaned up as a whole.
 
 use std::borrow::Cow;
 
@@ -7,44 +9,42 @@ use memchr::{memchr, memrchr};
 
 use super::paste::unpasted;
 
-/// The most bytes that a person pastes.
+/// Larger input is assumed not to have been pasted.
 const PASTE_MAX: usize = 256 << 10;
 /// The longest line that is read whole.
 pub(super) const LINE_MAX: usize = 256 << 10;
-/// What is read of a longer one: its masks may be longer than what they hide, and it must not be cut again.
+/// How much of a longer line is kept. Masking can lengthen a line, and the result must stay below `LINE_MAX`.
 const LINE_KEPT: usize = LINE_MAX / 2;
 
-/// What the bytes are.
 #[derive(Clone, Copy)]
-enum Form {
-    /// Too few have come to tell.
+enum Encoding {
+    /// Too few bytes have arrived to detect the encoding.
     Unknown,
-    /// ASCII or what contains it.
+    /// ASCII or a superset, such as UTF-8.
     Bytes,
-    /// UTF-16, of which this reads a unit.
+    /// UTF-16, with the function that decodes a code unit in the right byte order.
     Utf16(fn([u8; 2]) -> u16),
 }
 
 /// Turns blocks into whole lines.
-pub(super) struct Lines {
-    form: Form,
+pub(super) struct LineDecoder {
+    encoding: Encoding,
     /// Bytes that are not decoded yet.
     raw: Vec<u8>,
-    /// The start of a line whose end has not come.
+    /// Decoded bytes that have not been returned yet.
     rest: Vec<u8>,
-    /// Whether all of it may be a paste, as long as it is small enough.
+    /// Whether the input is still being buffered as a possible paste.
     may_be_pasted: bool,
-    /// Whether a line came of which only the start is read.
+    /// Whether a line exceeded `LINE_MAX`.
     pub(super) has_long: bool,
 }
 
-impl Lines {
-    /// Returns what reads a file that starts, and may have been pasted.
+impl LineDecoder {
     pub(super) fn new(may_be_pasted: bool) -> Self {
-        Self { form: Form::Unknown, raw: Vec::new(), rest: Vec::new(), may_be_pasted, has_long: false }
+        Self { encoding: Encoding::Unknown, raw: Vec::new(), rest: Vec::new(), may_be_pasted, has_long: false }
     }
 
-    /// Takes in a block and returns the lines that end in it.
+    /// Consumes a block and returns the lines that it completes.
     pub(super) fn feed(&mut self, block: &[u8]) -> Vec<u8> {
         let read = self.rest.len();
         self.decode(block);
@@ -62,29 +62,29 @@ impl Lines {
         }
     }
 
-    /// Returns what is left when the file ends.
+    /// Returns the buffered input at the end of the log.
     pub(super) fn finish(mut self) -> Vec<u8> {
         self.rest.append(&mut self.raw);
         if self.may_be_pasted { unpasted(&String::from_utf8_lossy(&self.rest)).into_bytes() } else { self.rest }
     }
 
-    /// Adds a block to what is decoded.
+    /// Decodes a block and appends it to `rest`.
     fn decode(&mut self, block: &[u8]) {
-        if matches!(self.form, Form::Bytes) {
+        if matches!(self.encoding, Encoding::Bytes) {
             self.rest.extend_from_slice(block);
             return;
         }
         self.raw.extend_from_slice(block);
-        if matches!(self.form, Form::Unknown) {
-            self.form = match self.raw[..] {
+        if matches!(self.encoding, Encoding::Unknown) {
+            self.encoding = match self.raw[..] {
                 [] | [_] | [_, _] | [_, _, _] => return,
-                // Without a mark: logs begin with ASCII, and no other form has a zero in its first letters.
-                [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => Form::Utf16(u16::from_le_bytes),
-                [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => Form::Utf16(u16::from_be_bytes),
-                _ => Form::Bytes,
+                // Without a byte order mark, detect UTF-16 by its zero bytes: logs start with ASCII characters.
+                [0xff, 0xfe, ..] | [1..=127, 0, 1..=127, 0, ..] => Encoding::Utf16(u16::from_le_bytes),
+                [0xfe, 0xff, ..] | [0, 1..=127, 0, 1..=127, ..] => Encoding::Utf16(u16::from_be_bytes),
+                _ => Encoding::Bytes,
             };
         }
-        let Form::Utf16(unit) = self.form else { return self.rest.append(&mut self.raw) };
+        let Encoding::Utf16(unit) = self.encoding else { return self.rest.append(&mut self.raw) };
         let mut units: Vec<u16> = self.raw.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
         // The second half of a character may come with the next block.
         units.pop_if(|last| (0xd800..0xdc00).contains(last));
@@ -93,8 +93,8 @@ impl Lines {
     }
 }
 
-/// Returns what is read of a line: of one that is too long the start, up to a space, since no secret is known by its end alone.
-pub(super) fn readable(line: &[u8]) -> Cow<'_, [u8]> {
+/// Truncates an overlong line. The cut is at a space, because a partial secret might not be recognized and masked.
+pub(super) fn truncate_overlong(line: &[u8]) -> Cow<'_, [u8]> {
     if line.len() <= LINE_MAX {
         return Cow::Borrowed(line);
     }
@@ -106,16 +106,16 @@ pub(super) fn readable(line: &[u8]) -> Cow<'_, [u8]> {
 mod tests {
     use super::*;
 
-    /// Returns what blocks of a size become.
+    /// Decodes `bytes`, feeding them in blocks of `size`.
     fn decoded(bytes: &[u8], size: usize) -> Vec<u8> {
-        let mut lines = Lines::new(false);
+        let mut lines = LineDecoder::new(false);
         let mut out: Vec<u8> = bytes.chunks(size).flat_map(|block| lines.feed(block)).collect();
         out.extend(lines.finish());
         out
     }
 
     #[test]
-    fn reads_utf_16_however_it_is_cut() {
+    fn decodes_utf_16_for_any_block_size() {
         let text = "error: ä💥\nnext\n";
         for (mark, bytes) in [
             (0xfeff_u16.to_le_bytes(), u16::to_le_bytes as fn(u16) -> [u8; 2]),

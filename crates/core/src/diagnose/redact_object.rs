@@ -1,14 +1,14 @@
-//! Objects as they may be handed on: of each kind only what a diagnosis reads, and every text of it masked (law 4).
-//! Errs on the side of secrets: what is not known to be needed is left out.
+//! Strips secrets from a Kubernetes object so that it can be saved and shared.
+//!
+//! Only an allowlist of fields is kept, and secrets are masked in every remaining string.
 
 use serde_json::{Map, Value};
 
 use crate::redact::{REDACTED, Redactor};
 
-/// Where a cluster has the configuration of the database.
-const CONFIGURATION: &str = "spec/pxc/configuration";
-/// The paths that are kept of every kind, and by kind; of a kind that is not listed, nothing else is.
-const KEPT: [(&str, &str); 8] = [
+const MYSQL_CONFIG_PATH: &str = "spec/pxc/configuration";
+/// The space-separated field paths to keep for each kind. The entry with an empty kind applies to all objects.
+const ALLOWED_PATHS: [(&str, &str); 8] = [
     (
         "",
         "apiVersion kind metadata/name metadata/namespace metadata/uid metadata/creationTimestamp \
@@ -30,23 +30,28 @@ const KEPT: [(&str, &str); 8] = [
     ("Lease", "spec"),
 ];
 
-/// Keeps of an object what a diagnosis reads, masked.
-pub(super) fn masked(object: &mut Value) {
+/// Reduces `object` to the allowed fields and masks the secrets in them.
+pub(super) fn redact_object(object: &mut Value) {
     let redactor = Redactor::of([&*object]);
     let mut kept = Value::Object(Map::new());
-    let paths = KEPT.iter().filter(|(kind, _)| kind.is_empty() || object["kind"] == *kind);
+    let paths = ALLOWED_PATHS.iter().filter(|(kind, _)| kind.is_empty() || object["kind"] == *kind);
     for path in paths.flat_map(|(_, paths)| paths.split(' ')) {
         let Some(value) = object.pointer(&format!("/{path}")) else { continue };
-        let configuration = value.as_str().filter(|_| path == CONFIGURATION).map(of_binlogs);
-        let value = configuration.map_or_else(|| value.clone(), Value::String);
-        *path.split('/').fold(&mut kept, |at, part| &mut at[part]) = value;
+        let mut target = &mut kept;
+        for field in path.split('/') {
+            target = &mut target[field];
+        }
+        *target = match value {
+            Value::String(text) if path == MYSQL_CONFIG_PATH => binlog_expiry_settings(text).into(),
+            _ => value.clone(),
+        };
     }
-    veiled(&mut kept, &redactor);
+    mask_strings(&mut kept, &redactor);
     *object = kept;
 }
 
-/// Returns the lines of a configuration of the database that say how long binlogs stay; the others may hold anything.
-fn of_binlogs(configuration: &str) -> String {
+/// Keeps the section headers and binlog expiry settings of a MySQL configuration. Other lines may contain secrets.
+fn binlog_expiry_settings(configuration: &str) -> String {
     let is_kept = |line: &&str| {
         let line = line.trim_start().replace('-', "_").to_ascii_lowercase();
         line.starts_with('[') || line.contains("expire_logs")
@@ -54,11 +59,11 @@ fn of_binlogs(configuration: &str) -> String {
     configuration.lines().filter(is_kept).collect::<Vec<_>>().join("\n")
 }
 
-/// Masks every text of a value; the values of environment variables altogether.
-fn veiled(value: &mut Value, redactor: &Redactor) {
+/// Recursively masks secrets in strings, removes annotations, and hides the values of all environment variables.
+fn mask_strings(value: &mut Value, redactor: &Redactor) {
     match value {
         Value::String(text) => *text = redactor.lines(text),
-        Value::Array(items) => items.iter_mut().for_each(|item| veiled(item, redactor)),
+        Value::Array(items) => items.iter_mut().for_each(|item| mask_strings(item, redactor)),
         Value::Object(fields) => {
             fields.remove("annotations");
             for variable in fields.get_mut("env").and_then(Value::as_array_mut).into_iter().flatten() {
@@ -66,7 +71,7 @@ fn veiled(value: &mut Value, redactor: &Redactor) {
                     *value = REDACTED.into();
                 }
             }
-            fields.values_mut().for_each(|field| veiled(field, redactor));
+            fields.values_mut().for_each(|field| mask_strings(field, redactor));
         }
         _ => {}
     }
@@ -79,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_object_is_handed_on_without_what_could_be_a_secret() {
+    fn removes_or_masks_every_field_that_may_hold_a_secret() {
         let mut pod = json!({
             "apiVersion": "v1", "kind": "Pod",
             "metadata": {"name": "p", "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "sesame"},
@@ -87,10 +92,11 @@ mod tests {
             "spec": {"nodeName": "n1", "containers": [{"env": [{"name": "X", "value": "sesame"}]}]},
             "status": {"message": "line one\ntoken: sesame-street"},
         });
-        masked(&mut pod);
+        redact_object(&mut pod);
         let expected = json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "p"}, "spec": {"nodeName": "n1"},
             "status": {"message": "line one\ntoken: ***"}});
         assert_eq!(pod, expected);
+
         let env = json!([{"name": "ANY", "value": "sesame"}]);
         let mut cluster = json!({
             "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "c"},
@@ -100,12 +106,13 @@ mod tests {
                 "containerOptions": {"env": env, "args": {"xbcloud": ["--s3-secret-key=sesame12"]}},
                 "s3": {"endpointUrl": "https://u:sesame@minio:9000", "credentialsSecret": "keys"}}}}},
         });
-        masked(&mut cluster);
+        redact_object(&mut cluster);
         assert!(!cluster.to_string().contains("sesame"), "{cluster}");
         let s3 = &cluster["spec"]["backup"]["storages"]["a"]["s3"];
         assert_eq!(s3, &json!({"endpointUrl": "https://***@minio:9000", "credentialsSecret": "keys"}));
+
         let mut other = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}, "data": {"a": "b"}});
-        masked(&mut other);
+        redact_object(&mut other);
         assert_eq!(other, json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "m"}}));
     }
 }

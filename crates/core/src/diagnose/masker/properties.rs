@@ -1,14 +1,14 @@
-//! Law 4 for logs: a secret in any form, anywhere in a log, comes out of nothing that is made of it; what is saved gives the
-//! same answer, and is not masked further.
+//! Property tests for masking: no part of a secret appears in the masked log or in the scan result, the masked log
+//! scans like the original, and masking it again changes nothing.
 
 use proptest::prelude::*;
 
-use super::super::line::WINDOW as LOOKED_AT;
-use super::super::lines::LINE_MAX as HELD;
+use crate::diagnose::line_decoder::LINE_MAX;
+use crate::diagnose::line_text::WINDOW;
 use crate::diagnose::{Masker, Scanner};
 
-/// Forms of a secret: it stands where `{}` is.
-const FORMS: [&str; 96] = [
+/// Ways in which a secret can appear in one line. `{}` is the secret.
+const TEMPLATES: [&str; 96] = [
     "AWS_SECRET_ACCESS_KEY={}",
     "export AWS_SESSION_TOKEN='{}'",
     "+ AWS_SECRET_ACCESS_KEY=$'{}'",
@@ -106,8 +106,8 @@ const FORMS: [&str; 96] = [
     "AUTH {}",
     "-----BEGIN RSA PRIVATE KEY-----\\n{}\\n-----END RSA PRIVATE KEY-----",
 ];
-/// The same over several lines.
-const LINES: [&str; 8] = [
+/// Templates that span several lines.
+const MULTILINE_TEMPLATES: [&str; 8] = [
     "- name: AWS_SECRET_ACCESS_KEY\n  value: {}",
     "  \"name\": \"DB_TOKEN\",\n  \"value\": \"{}\"",
     "- name: A_PASSWORD\n  value: |-\n    {}\n    b",
@@ -117,109 +117,118 @@ const LINES: [&str; 8] = [
     "+ AWS_SECRET_ACCESS_KEY='a\n{}'",
     "AWS_SECRET_ACCESS_KEY=\"a\n{}\" x",
 ];
-/// What a line says that is cited.
-const TOLD: &str = "An error occurred (AccessDenied) when calling the PutObject operation: no";
-/// The fewest signs of a secret that must not come out.
-const PART: usize = 6;
+/// An error that matches a signature, so that the scanner keeps its line.
+const ERROR_LINE: &str = "An error occurred (AccessDenied) when calling the PutObject operation: no";
+/// Any substring of a secret with this length counts as a leak.
+const MIN_LEAK_LENGTH: usize = 6;
 
-/// Returns what is saved of a log that comes in blocks.
-fn saved(log: &[u8], block: usize) -> Vec<u8> {
+fn mask(log: &[u8], block_size: usize) -> Vec<u8> {
     let mut masker = Masker::new();
-    let mut out: Vec<u8> = log.chunks(block).flat_map(|part| masker.feed(part)).collect();
+    let mut out: Vec<u8> = log.chunks(block_size).flat_map(|part| masker.feed(part)).collect();
     out.extend(masker.finish());
     out
 }
 
-/// Returns what a log that comes in blocks says: rows, counts, numbers, texts.
-fn said(log: &[u8], block: usize) -> Vec<String> {
+/// Scans `log` and describes each sighting: signature, count, line numbers and lines.
+fn scan(log: &[u8], block_size: usize) -> Vec<String> {
     let mut scanner = Scanner::new("x");
-    log.chunks(block).for_each(|part| scanner.feed(part));
-    let of = |seen: &crate::diagnose::evidence::Sighting| {
-        format!("{} {} {} {} {:?}", seen.signature.id, seen.count, seen.first, seen.last, seen.lines)
+    log.chunks(block_size).for_each(|part| scanner.feed(part));
+    let describe = |sighting: &crate::diagnose::evidence::Sighting| {
+        format!(
+            "{} {} {} {} {:?}",
+            sighting.signature.id, sighting.count, sighting.first, sighting.last, sighting.lines
+        )
     };
-    scanner.finish().sightings.iter().map(of).collect()
+    scanner.finish().sightings.iter().map(describe).collect()
 }
 
-/// Returns a form with its secret. One that starts an address holds no slash: with one it would be a host and a path.
-fn filled(form: &str, secret: &str) -> String {
-    let starts = form.contains("://{}");
-    form.replace("{}", &if starts { secret.replace('/', "+") } else { secret.to_owned() })
+/// Inserts `secret` into `template`. Directly after `://`, slashes are replaced, because they would start the URL's path.
+fn fill_template(template: &str, secret: &str) -> String {
+    let follows_scheme = template.contains("://{}");
+    template.replace("{}", &if follows_scheme { secret.replace('/', "+") } else { secret.to_owned() })
 }
 
-/// Asserts that no part of a secret comes out of a log, and that the saved one says the same: to the letter, unless a line is
-/// so long that it was read in windows, whose borders a saved one has elsewhere.
-fn holds(log: &str, secret: &str, block: usize) -> Result<(), TestCaseError> {
-    let once = saved(log.as_bytes(), block);
-    let rows = said(log.as_bytes(), block);
-    let shown = format!("{}\n{rows:?}", String::from_utf8(once.clone()).expect("what is saved is text"));
-    for part in secret.as_bytes().windows(PART) {
+/// Checks the three properties. With an overlong line, the quoted text is not compared, because masking shifts the
+/// part of the line that is read.
+fn check_masking(log: &str, secret: &str, block_size: usize) -> Result<(), TestCaseError> {
+    let masked = mask(log.as_bytes(), block_size);
+    let matches = scan(log.as_bytes(), block_size);
+    let output = format!("{}\n{matches:?}", String::from_utf8(masked.clone()).expect("what is saved is text"));
+    for part in secret.as_bytes().windows(MIN_LEAK_LENGTH) {
         let part = std::str::from_utf8(part).expect("secrets are ASCII");
-        let at = shown.find(part);
-        let around = at.map(|at| &shown[shown.floor_char_boundary(at.saturating_sub(60))..at + PART]);
-        prop_assert!(at.is_none(), "`{part}` of `{secret}`: {around:?}");
+        let offset = output.find(part);
+        let around = offset
+            .map(|offset| &output[output.floor_char_boundary(offset.saturating_sub(60))..offset + MIN_LEAK_LENGTH]);
+        prop_assert!(offset.is_none(), "`{part}` of `{secret}`: {around:?}");
     }
-    let is_whole = log.lines().all(|line| line.len() < HELD);
-    let told = |row: &String| if is_whole { row.clone() } else { row.split('[').next().unwrap_or_default().to_owned() };
-    let again: Vec<_> = said(&once, block).iter().map(told).collect();
-    let rows: Vec<_> = rows.iter().map(told).collect();
-    prop_assert_eq!(again, rows);
-    prop_assert_eq!(saved(&once, block + 1), once);
+    let has_no_overlong_line = log.lines().all(|line| line.len() < LINE_MAX);
+    let comparable = |entry: &String| {
+        if has_no_overlong_line { entry.clone() } else { entry.split('[').next().unwrap_or_default().to_owned() }
+    };
+    let masked_matches: Vec<_> = scan(&masked, block_size).iter().map(comparable).collect();
+    let matches: Vec<_> = matches.iter().map(comparable).collect();
+    prop_assert_eq!(masked_matches, matches);
+    prop_assert_eq!(mask(&masked, block_size + 1), masked);
     Ok(())
 }
 
-/// Returns where a secret starts: anywhere near the start, or near a border of what is looked at or held.
+/// Generates offsets near the start of a line and near the scanner's length limits.
 fn offset() -> impl Strategy<Value = usize> {
-    prop_oneof![8 => 0..200_usize, 4 => LOOKED_AT / 2 - 150..LOOKED_AT + 150, 1 => HELD - 9_000..HELD + 200]
+    prop_oneof![8 => 0..200_usize, 4 => WINDOW / 2 - 150..WINDOW + 150, 1 => LINE_MAX - 9_000..LINE_MAX + 200]
 }
 
-/// Returns secrets.
+/// Generates mostly short secrets and a few very long ones.
 fn secret() -> impl Strategy<Value = String> {
     prop_oneof![9 => "[A-Z2-9+/]{4}[2-9][A-Z2-9+]{8,40}", 1 => "[A-Z2-9+/]{4}[2-9][A-Z2-9+]{4000,9000}"]
 }
 
 #[test]
-fn no_form_shows_its_secret() {
+fn every_template_is_masked() {
     let secret = "QZ7+WXYV9KJ2/HGF3D";
-    let shown = |form: &&str| {
-        let log = format!("a\n{TOLD} {}\nlorem {} {TOLD}\nz", filled(form, secret), filled(form, secret));
-        holds(&log, secret, 64).err().map(|error| format!("{form}: {error}"))
+    let find_leak = |template: &&str| {
+        let log = format!(
+            "a\n{ERROR_LINE} {}\nlorem {} {ERROR_LINE}\nz",
+            fill_template(template, secret),
+            fill_template(template, secret)
+        );
+        check_masking(&log, secret, 64).err().map(|error| format!("{template}: {error}"))
     };
-    let shown: Vec<String> = FORMS.iter().filter_map(shown).collect();
-    assert!(shown.is_empty(), "{}", shown.join("\n"));
+    let leaks: Vec<String> = TEMPLATES.iter().filter_map(find_leak).collect();
+    assert!(leaks.is_empty(), "{}", leaks.join("\n"));
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(300))]
 
     #[test]
-    fn no_secret_of_a_line_comes_out(
-        form in prop::sample::select(&FORMS[..]),
+    fn secret_is_masked_at_any_offset_in_a_line(
+        template in prop::sample::select(&TEMPLATES[..]),
         secret in secret(),
         before in offset(),
-        behind in offset(),
-        is_told_first in any::<bool>(),
-        block in prop::sample::select(&[700, 1 << 16, 1 << 20][..]),
+        after in offset(),
+        is_error_first in any::<bool>(),
+        block_size in prop::sample::select(&[700, 1 << 16, 1 << 20][..]),
     ) {
         let filler = |length: usize| "lorem, ".chars().cycle().take(length).collect::<String>();
-        let form = filled(form, &secret);
-        let (first, last) = if is_told_first { (TOLD, "") } else { ("", TOLD) };
-        let log = format!("a\n{first} {} {form} {}{last}\nz AccessDenied", filler(before), filler(behind));
-        holds(&log, &secret, block)?;
+        let template = fill_template(template, &secret);
+        let (first, last) = if is_error_first { (ERROR_LINE, "") } else { ("", ERROR_LINE) };
+        let log = format!("a\n{first} {} {template} {}{last}\nz AccessDenied", filler(before), filler(after));
+        check_masking(&log, &secret, block_size)?;
     }
 
     #[test]
-    fn no_secret_of_several_lines_comes_out(
-        form in prop::sample::select(&LINES[..]),
+    fn multiline_secret_is_masked(
+        template in prop::sample::select(&MULTILINE_TEMPLATES[..]),
         secret in secret(),
         lines in 0..40_usize,
         is_matched in any::<bool>(),
-        block in 1..600_usize,
+        block_size in 1..600_usize,
     ) {
-        // The lines of a key may match by themselves.
+        // A line inside a secret may itself match a signature.
         let secret = if is_matched { format!("{secret}AccessDenied") } else { secret };
-        let log = format!("{}{}\n{TOLD}\n", "a line of a good run\n".repeat(lines), form.replace("{}", &secret));
+        let log = format!("{}{}\n{ERROR_LINE}\n", "a line of a good run\n".repeat(lines), template.replace("{}", &secret));
         let secret = secret.trim_end_matches("AccessDenied");
-        holds(&log, secret, block)?;
-        prop_assert!(said(log.as_bytes(), block).iter().any(|row| row.starts_with("denied 1 ")));
+        check_masking(&log, secret, block_size)?;
+        prop_assert!(scan(log.as_bytes(), block_size).iter().any(|entry| entry.starts_with("denied 1 ")));
     }
 }

@@ -1,5 +1,6 @@
-//! The table of signatures: what lines of logs, events and states say, row by row, each with its source.
-//! Data alone; the order of rows decides nothing.
+//! The signatures: known messages in logs, events and object states, each with its meaning and source.
+//!
+//! The order of the rows does not matter.
 
 use super::cause::Cause::{
     AccessDenied, AccessKeyUnknown, BucketMissing, BufferFull, ClockSkew, ClusterWiring, DatabaseSide, DnsFailure,
@@ -13,47 +14,47 @@ use super::signature::Says::{
 };
 use super::signature::{Proof, Signature};
 
-/// The table of docs/operator.md 7, with what public reports add.
+/// Source: the table of messages in docs/operator.md 7.
 const OPERATOR: &str = "operator.md 7";
-/// What public reports add to it.
+/// Source: public bug reports that extend that table.
 const REPORTS: &str = "operator.md 7, public reports";
 /// The errors of the S3 servers.
 const S3: &str = "conventions.md 5.2";
-/// What the operator's code does.
+/// Source: the operator's code.
 const CODE: &str = "operator.md 12";
 /// Messages of the clients' own libraries.
 const CLIENT: &str = "the client's library";
 
-/// Texts by which the database and its replication speak, or are spoken to.
+/// Phrases that identify the database or its replication.
 const DATABASE: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|gu_|tcp://|asio|wsrep|socat[|ssl_accept|-pxc-unready|-pxc-0|\
      -pxc-1|-pxc-2|-pxc-3|-pxc-4|@tcp(|access denied for user|[my-0|[my-1|mysqlbinlog|mysqld|mysql server|to mysql";
-/// Texts by which the Kubernetes API, kubelet and webhooks speak.
+/// Phrases that identify the Kubernetes API, the kubelet or a webhook.
 const KUBERNETES: &str =
     "/api/v1|/apis/|kubernetes.default|webhook|leader election|leaderelection|:10250|:6443|is forbidden: user";
-/// Texts by which an S3 server speaks through a client.
+/// Phrases with which a client quotes a response from an S3 server.
 const SERVER: &str = "internalerror|internal error|s3 error message|when calling the|error message:|<error>|upload object|putobject|\
      http error code|<code>|<message>|storagefull|uploadpart|put object|reached max retries";
-/// What tells that a connection is none to a storage.
+/// Phrases that identify a connection to something other than a storage.
 const OTHER_PORTS: &str = ":3306|:33060|:33062|:4444|:4567|:4568|gcomm|garbd|tcp://|wsrep|@tcp(|-pxc-unready|-pxc-0|-pxc-1|-pxc-2|/api/v1|\
      /apis/|webhook|lookup ";
-/// What a line of a client that speaks HTTP has.
+/// Phrases that identify an HTTP client.
 const HTTP: &str = "dial tcp|://|read tcp|write tcp|errno |urllib3|httpconnection|curl";
-/// What a line of curl or xbcloud has.
+/// Phrases that identify curl or xbcloud.
 const CURL: &str = "xbcloud|http request failed|operation failed|curl";
-/// What is said of a signature that is not the one that the server calculates; Azure says it of the account key.
+/// Messages for a request signature mismatch. On Azure this means a wrong account key.
 const SIGNATURE: &str = "signaturedoesnotmatch|request signature we calculated does not match|signature mismatch|invalid signature|\
      signature validation failed|(authenticationfailed)|code>authenticationfailed|error code: authenticationfailed|\
      authenticationfailed server failed to authenticate|authenticationfailed: server failed to authenticate";
-/// What a request that writes is called.
+/// Names of write requests.
 const WRITES: &str = "putobject|uploadpart|multipartupload|multipart upload|upload multipart|upload object|put object|upload failed|\
      failed to upload|deleteobject";
-/// What a request for a list is called.
+/// Names of list requests.
 const LISTS: &str = "listobjects|list objects|listing objects";
-/// Where to look when a storage that took parts of an upload does not take the next.
+/// Advice for an upload that broke after the storage had accepted some parts.
 const FLAKY: &str = "the storage took parts of this upload before the connection broke, so it is up. Let the next backup run; if that breaks too, check the network and the time limits of any proxy in between";
 
-/// Makes signatures. A row has an id, what its lines say, and where that is known from. Then come texts in lower case, several in
-/// one string with `|` between them: a line has one of the first, one of those behind `with`, and none of those behind `without`.
+/// Defines signatures. A row has an id, a meaning, a source, and lists of lower-case phrases separated by `|`.
+/// A line matches if it contains a phrase from the first list, one from `with`, and none from `without`.
 macro_rules! signatures {
     ($($id:literal $says:expr, $source:ident: [$($any:expr),*] $(with [$($with:expr),*])? $(without [$($without:expr),*])?
         $(general $general:literal)? $(look $look:expr)?;)*) => {
@@ -71,10 +72,10 @@ macro_rules! signatures {
     };
 }
 
-/// The rows.
+/// All signatures.
 pub(super) const SIGNATURES: &[Signature] = signatures! {
-    // Names and connections: the endpoint has no address, or nothing answers there.
-    // The aws CLI says the same where the name has no address, so this alone is not certain.
+    // DNS and connection failures.
+    // The AWS CLI prints the same message for a DNS failure, so this alone is not certain.
     "aws-connect" Cause(EndpointUnreachable, Likely), OPERATOR: ["could not connect to the endpoint url"];
     "aws-timeout" Cause(EndpointUnreachable, Certain), OPERATOR: ["connect timeout on endpoint url"];
     "aws-read-timeout" Cause(EndpointUnreachable, Likely), OPERATOR:
@@ -94,7 +95,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "closed-early" HungUp, CLIENT:
         ["connection reset by peer|client.timeout exceeded|timeout awaiting response headers|\": eof|unexpected eof|\
          eof occurred in violation of protocol|broken pipe"] with [HTTP] without [OTHER_PORTS] look FLAKY;
-    // Its first question is small, and has all of the time.
+    // The first request is small and has the whole timeout to itself.
     "storage-deadline" Cause(EndpointUnreachable, Likely), REPORTS: ["context deadline exceeded"]
         with ["storage manager|bucket exists|create s3 client"] without [DATABASE, KUBERNETES];
     "gateway" HungUp, CLIENT:
@@ -113,7 +114,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
          nxdomain"] without [DATABASE, KUBERNETES];
     "bucket-host" BucketHost, OPERATOR: ["couldn't resolve host name"];
 
-    // Certificates, and who speaks TLS at all.
+    // Certificates and HTTP/HTTPS mismatches.
     "unknown-ca" Cause(TlsUnknownCa, Certain), OPERATOR:
         ["signed by unknown authority|unable to get local issuer certificate|unable to get issuer certificate|\
          self signed certificate|self-signed certificate|unable to verify the first certificate|\
@@ -134,7 +135,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
          doesn't match|no alternative certificate subject name|not valid for name|notvalidforname|\
          legacy common name field|does not match target host|not valid for any names"] with ["certificate|hostname|ssl"]
         without [DATABASE, KUBERNETES];
-    // A server that knows no certificate for the asked name ends the handshake: R2 and proxies do for bucket.host.
+    // A server aborts the handshake if it has no certificate for the name. R2 and proxies do so for `bucket.host`.
     "unrecognised-name" Cause(TlsNameMismatch, Likely), REPORTS:
         ["handshake_failure|handshake failure|unrecognized name|unrecognized_name"] without [DATABASE, KUBERNETES];
     "tls-version" Cause(S3Dialect, Possible), CLIENT:
@@ -147,7 +148,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
          speaking plain http to an ssl-enabled server port|packet length too long"] without [DATABASE, KUBERNETES];
     "ssl-connect" Cause(TlsPlainHttp, Possible), REPORTS: ["ssl connect error"]
         without [DATABASE, KUBERNETES, "operation failed"];
-    // xbcloud says so in the middle of an upload, when the probe before it got through.
+    // xbcloud prints this during an upload, after its connection check has succeeded.
     "ssl-broke" HungUp, REPORTS: ["ssl connect error"] with ["operation failed"];
 
     // Keys, tokens, clocks and policies.
@@ -168,10 +169,10 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["accessdenied|access denied|is not authorized to perform|allaccessdisabled|insufficient permissions|\
          accessforbidden"] without [":3306|:33062|/api/v1|/apis/|webhook|is forbidden: user|wsrep|webidentity"]
         general true;
-    // No request reached the storage: the role of the pod's ServiceAccount was not given to it.
+    // No request reached the storage: the pod could not assume the role of its ServiceAccount.
     "web-identity" Cause(ClusterWiring, Likely), CLIENT: ["assumerolewithwebidentity"]
         with ["accessdenied|not authorized|invalididentitytoken|403"];
-    // A HEAD has no body: policy, key and secret look the same.
+    // A HEAD response has no body, so a wrong policy, access key and secret key all look the same.
     "forbidden" Cause(AccessDenied, Possible), REPORTS:
         ["(403)|http error code: 403|status code: 403|statuscode: 403|403 forbidden|(forbidden)"]
         without ["signature|webidentity"] general true;
@@ -196,7 +197,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "bucket-gone" Cause(BucketMissing, Certain), OPERATOR: [" does not exist| doesn't exist"] with ["bucket "]
         without ["object|specified key|nosuchkey|user |access key"];
     "head-bucket" Cause(BucketMissing, Certain), CLIENT: ["(404)"] with ["headbucket|listobjects"];
-    // xbcloud makes the bucket only where it found none.
+    // xbcloud only tries to create a bucket that it did not find.
     "create-bucket" Cause(BucketMissing, Certain), OPERATOR: ["failed to create bucket"];
     "other-region" Cause(RegionMismatch, Certain), REPORTS:
         ["; expecting '|is wrong; expecting|bucketregionerror|incorrect region|permanentredirect|\
@@ -212,7 +213,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["storagefull|minimum free drive threshold|minimum free disk threshold|drive path full|disk path full|\
          insufficient storage|insufficientstorage|(507)|http error code: 507|no free volumes|no writable volumes|\
          not enough free space in the storage"];
-    // A full MinIO often answers 500 with the words of its disk: who says it tells it from a full local volume.
+    // A full MinIO often returns 500 with the disk's error. The S3 context distinguishes it from a full local volume.
     "server-no-space" Cause(StorageFull, Certain), REPORTS: ["no space left on device|disk quota exceeded"]
         with [SERVER];
     // Backblaze says `cap`.
@@ -236,7 +237,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
          (requesttimeout)|your socket connection to the server was not read from"]
         without ["service temporarily unavailable|not initialized|slowdownread|slowdownwrite|unreadable|unwritable|\
          no available server|no healthy upstream|webhook|/api/v1|/apis/|wsrep|flow control"];
-    // Google's storage breaks off what Go sends it over HTTP/2.
+    // Google Cloud Storage aborts the HTTP/2 requests of Go clients.
     "dialect" Cause(S3Dialect, Certain), REPORTS:
         ["failed to parse list bucket result|istruncated is not found|missingcontentlength|\
          must provide the content-length|invaliddigest|content-md5 you specified|x-amz-content-sha256 must be|\
@@ -248,9 +249,9 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "header" Cause(S3Dialect, Certain), REPORTS:
         ["header 'x-amz-|header (x-amz-|x-amz-checksum-|x-amz-sdk-|x-amz-trailer|x-amz-acl"]
         with ["is invalid|not implemented|not supported|unsupported|not allowed"];
-    // A list of nothing is an empty list; the script of a backup then takes the object to exist.
+    // The server should return an empty list. After this error, the backup script assumes that the object exists.
     "list-without-key" Cause(S3Dialect, Certain), REPORTS: ["nosuchkey|specified key does not exist"] with [LISTS];
-    // VersityGW without attributes of files takes whole objects only.
+    // VersityGW does not support multipart uploads without extended file attributes.
     "parts" Cause(S3Dialect, Likely), S3: ["invalidpart"];
     "method" Cause(S3Dialect, Likely), S3: ["methodnotallowed|method is not allowed against this resource"];
     "unparsed" Cause(S3Dialect, Possible), OPERATOR:
@@ -259,7 +260,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "server-log" Cause(ServerStarting, Likely), CLIENT:
         ["waiting for a minimum of|waiting for all other servers to be online"];
 
-    // What the cluster gives a backup.
+    // Kubernetes resources that a backup needs.
     "no-space" Cause(BufferFull, Certain), OPERATOR: ["no space left on device|disk quota exceeded|enospc"]
         without [SERVER, "errcode: 28|[my-0|[my-1|/var/lib/mysql|mysqld|innodb|os errno 28"];
     "socat-2" Cause(BufferFull, Likely), OPERATOR: ["socat(2) failed"];
@@ -284,7 +285,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["couldn't find key|non-existent secret key|non-existent config key"] without ["configmap"];
     "container-config" Cause(SecretMissing, Likely), OPERATOR: ["createcontainerconfigerror"]
         without ["configmap|couldn't find key|not found"];
-    // The collector starts each of its own errors so, whatever the storage answered.
+    // The collector uses the same prefix for all its errors, whatever the storage returned.
     "storage-name" Cause(ClusterWiring, Certain), OPERATOR: ["doesn't exist|does not exist|not found"]
         with ["storage |backupsource|pxccluster|serviceaccount \"|configmap \""]
         without ["bucket|object|key|secret|volume|storageclass|storage manager|container"];
@@ -300,37 +301,37 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["invalid endpoint|fully qualified paths|unsupported protocol scheme|\
          does not follow ip address or domain name standards|invalid bucket name|invalidbucketname|\
          parameter validation failed|is not a valid bucket|bucket name cannot be empty"];
-    // Who may not look at pods is whoever typed `kubectl`.
+    // A denied request for pods comes from the user's `kubectl`.
     "rights" Cause(ClusterWiring, Certain), CLIENT: ["is forbidden: user|error looking up service account"]
         with [KUBERNETES] without ["error from server ("];
     // The file of `s3.caBundle` is not where the script says it is, or no certificate is in it.
     "ca-file" Cause(ClusterWiring, Certain), CLIENT:
         ["could not find a suitable tls ca certificate bundle|problem with the ssl ca cert"];
-    // The API server refuses the Job that the operator makes: for a Secret that the storage does not name, a name too long.
+    // The API server rejects the operator's Job, for example for an empty Secret name or a name that is too long.
     "invalid-job" Cause(ClusterWiring, Certain), REPORTS: ["is invalid:"] with ["job.batch|jobs.batch"];
     // A line break in the name of an object, as some versions of the operator write it on Azure.
     "object-name" Cause(ClusterWiring, Likely), REPORTS: ["invaliduri|requested uri does not represent any resource"];
-    // Who sends a browser elsewhere is no storage.
+    // An HTML redirect comes from a web server, not from a storage.
     "web-page" Cause(ClusterWiring, Likely), CLIENT: ["301 moved permanently|302 found"] with ["<html|<title|<center"];
     "pod-security" Cause(ClusterWiring, Certain), CLIENT: ["violates podsecurity"];
-    // A server or a proxy before it that wants a certificate of its clients gets none from backups.
+    // The server or its proxy requires a client certificate, which backups do not send.
     "client-certificate" Cause(ClusterWiring, Likely), CLIENT:
         ["tls: certificate required|certificate_required|no required ssl certificate was sent"]
         without [DATABASE, KUBERNETES];
-    // What a dead proxy keeps from a storage, another storage does not get either.
+    // A broken proxy would block another storage too.
     "proxy" Cause(ClusterWiring, Likely), CLIENT:
         ["failed to connect to proxy|resolve proxy name|resolve proxy:|tunnel connection failed|\
          proxy authentication required|proxyconnect tcp:|proxyerror("] without [DATABASE, KUBERNETES];
     "memory" Cause(ClusterWiring, Likely), CODE: ["oomkilled|nil pointer dereference"];
 
     // The database: a failover of the storage would change nothing.
-    // Donors held by uploads that hang are missing too (docs/operator.md 12.29), so this alone is not certain.
+    // Hanging uploads also occupy donor nodes (docs/operator.md 12.29), so this alone is not certain.
     "no-donor" Cause(DatabaseSide, Likely), OPERATOR: ["cannot find node for backup"];
     "sst" Cause(DatabaseSide, Likely), OPERATOR:
         ["donor disappeared|sst request failure|sst request failed|donor is no longer in the cluster"];
-    // `run_backup.sh` of 1.18 and newer: what the donor sent ended before its last file.
+    // From `run_backup.sh` in 1.18 and newer: the donor's stream ended before its last file.
     "cut-stream" Cause(DatabaseSide, Likely), CODE: ["maybe the donor interrupted the connection|sst file not found"];
-    // The script that uploads ends so too.
+    // The upload script ends with the same message.
     "generic-failure" Cause(DatabaseSide, Possible), OPERATOR:
         ["backup was unsuccessful: generic failure|garbd exited with|socat(1) failed"];
     "no-primary" Cause(DatabaseSide, Certain), REPORTS:
@@ -364,8 +365,8 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "gap" Cause(DatabaseSide, Possible), OPERATOR: ["gap detected in the binary logs"];
     "mysqld-error" Cause(DatabaseSide, Possible), CLIENT: ["[error] [my-"];
 
-    // What is no cause: ends good and bad, headlines, and lines that only look like trouble.
-    // `Upload completed` ends one upload, and sst_info is uploaded before the stream: it is no end of a run.
+    // Lines without a cause: successes, generic failures and false alarms.
+    // `Upload completed` does not mean that the backup succeeded, because sst_info is uploaded before the data.
     "succeeded" Succeeded, CODE: ["backup was finished successfully|[info] backup finished|backup created successfully"];
     "backup-succeeded" Succeeded, CODE: [];
     "backup-fails" Failed, CODE: [];
@@ -380,7 +381,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
         ["unable to initialize new alias|unable to initialize new config|fatal error:|error occurred (|\
          error: new collector|error: new controller|error: collect binlog files|failed to upload object|error: http request failed|\
          xbcloud: operation failed|nosuchupload|specified multipart upload does not exist"];
-    // SeaweedFS says no more of a full disk, nor of a quota.
+    // SeaweedFS reports a full disk or an exceeded quota only with this generic error.
     "error-of-write" Failed, REPORTS: ["internalerror|encountered an internal error"] with [WRITES]
         look "the storage answered a write with an internal error. Its disk or its quota may be full: look there, and into its own log";
     "server-error" Failed, REPORTS: ["internalerror|encountered an internal error|(500)|http error code: 500"];
@@ -393,7 +394,7 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "expected" Nothing, OPERATOR:
         ["backup is incomplete|backup doesn't contain last file with prefix|nosuchkey|specified key does not exist"]
         without [LISTS];
-    // Names of tables and files may be any words.
+    // Table and file names could match any phrase.
     "file-names" Nothing, OPERATOR:
         ["successfully uploaded chunk|successfully deleted chunk|successfully wrote binlog file|streaming ./|] done:|\
          streaming <stdin>"];
@@ -403,11 +404,11 @@ pub(super) const SIGNATURES: &[Signature] = signatures! {
     "first-consumer" Nothing, CODE: ["waitforfirstconsumer|waiting for first consumer|externalprovisioning"]
         without ["failedscheduling|provisioningfailed"];
 
-    // What a probe found.
-    // A balancer whose servers are gone takes connections and closes them.
+    // Probe findings.
+    // A load balancer without backends accepts connections and then closes them.
     "probe-hung-up" Cause(EndpointUnreachable, Likely), CLIENT:
         ["connection closed before message completed|end of file before message length reached"] with ["://"];
-    // Whether that is the storage's address nobody can tell from an answer of something else.
+    // Something else responded, so it is unknown whether this is the storage's address.
     "probe-no-http" Cause(EndpointUnreachable, Possible), CLIENT:
         ["invalid http version parsed|invalid http header parsed|message head is too large"] with ["://"];
     "probe-other-bytes" Cause(S3Dialect, Likely), CLIENT: ["(otherbytes)"];

@@ -1,89 +1,91 @@
-//! A log, block by block, into what its lines say. Keeps one unfinished line and a few cited ones, however long the log is; a
-//! line is masked whole before anything is cut from it or looked for in it.
-//! Must never judge: what lines mean together is for the ranking.
+//! Streams a log and records the lines that match a signature (a known message pattern).
+//!
+//! Memory use does not grow with the size of the log. A candidate line is masked as a whole before an excerpt is taken
+//! from it and matched.
 
 use std::collections::HashMap;
 
 use memchr::{memchr, memchr_iter, memrchr};
 
+use super::chronology::LinePosition;
 use super::evidence::{About, Log};
-use super::line::{around, unquoted};
-use super::lines::{Lines, readable};
+use super::line_decoder::{LineDecoder, truncate_overlong};
+use super::line_text::{around, unquoted};
+use super::log_metadata::pod_prefix;
+use super::log_time::LogTime;
 use super::matcher::Matcher;
-use super::order::Moment;
-use super::origin::writer;
 use super::signature::Signature;
-use super::stamp::Stamp;
-use super::table::SIGNATURES;
+use super::signature_table::SIGNATURES;
 use crate::redact::line::{Before, bare, masked_line};
 
-/// The shortest start of a line that is taken for a time.
+/// The minimum length of a line prefix that counts as a timestamp.
 const TIME_MIN: usize = 15;
-/// How many lines are known again.
+/// The maximum number of lines in the match cache.
 const KNOWN_MAX: usize = 64;
-/// The longest of them.
+/// The maximum length of a cached line.
 const KNOWN_LENGTH: usize = 4096;
 
-/// What a line says: the rows that it matches, and its text, masked.
-type Said = (Vec<&'static Signature>, String);
+/// The signatures that a line matches, and its masked text.
+type LineMatch = (Vec<&'static Signature>, String);
 
 /// Reads one log.
 pub struct Scanner {
-    /// What it says.
+    /// The result so far.
     log: Log,
-    lines: Lines,
-    /// What the lines before say.
+    lines: LineDecoder,
+    /// The masking state, for secrets that span several lines.
     before: Before,
-    /// What lines say that came already.
-    known: HashMap<Vec<u8>, Said>,
-    /// The first and the last line that say that a binlog, and a part of a backup, was uploaded.
-    progress: [Option<(Moment, Moment)>; 2],
+    /// Caches match results by the line without its timestamp.
+    known: HashMap<Vec<u8>, LineMatch>,
+    /// The first and last upload line, for binlogs and then for backup chunks.
+    progress: [Option<(LinePosition, LinePosition)>; 2],
 }
 
 impl Scanner {
-    /// Returns a scanner of a log that starts.
+    /// Creates a scanner for a user-supplied log or a probe.
     pub fn new(name: impl Into<String>) -> Self {
         Self::about(name, About::default())
     }
 
-    /// Returns a scanner of a log of which it is known what it is about.
+    /// Creates a scanner for a log whose source is known.
+    // RENAME: with_context
     pub fn about(name: impl Into<String>, about: About) -> Self {
         let log = Log { name: name.into(), about, ..Log::default() };
-        let lines = Lines::new(false);
+        let lines = LineDecoder::new(false);
         let before = Before::default();
         Self { log, lines, before, known: HashMap::new(), progress: [None, None] }
     }
 
-    /// Returns the scanner for a log that may have been pasted.
+    /// Also undoes copy-and-paste damage, such as wrapped lines.
     #[must_use]
     pub fn pasted(self) -> Self {
-        Self { lines: Lines::new(true), ..self }
+        Self { lines: LineDecoder::new(true), ..self }
     }
 
-    /// Takes in a block.
+    /// Consumes the next block of the log.
     pub fn feed(&mut self, block: &[u8]) {
         self.log.bytes += block.len() as u64;
         let lines = self.lines.feed(block);
         self.read(&lines);
     }
 
-    /// Takes in a line whose meaning is known, by the names of its rows.
-    pub(super) fn state(&mut self, rows: &[&str], line: &str) {
+    /// Records a line under the signature ids in `rows`, without matching its text.
+    pub(super) fn feed_known_line(&mut self, rows: &[&str], line: &str) {
         self.log.bytes += line.len() as u64 + 1;
         self.log.lines += 1;
         let text = masked_line(line);
         for row in SIGNATURES.iter().filter(|row| rows.contains(&row.id)) {
-            self.log.take(row, self.log.lines, &text, Stamp::of(&text));
+            self.log.record_match(row, self.log.lines, &text, LogTime::from_line(&text));
         }
     }
 
-    /// Returns what the log says.
+    /// Scans the remaining buffered input and returns the result.
     pub fn finish(mut self) -> Log {
         self.log.has_long_line = self.lines.has_long;
-        let rest = std::mem::replace(&mut self.lines, Lines::new(false)).finish();
+        let rest = std::mem::replace(&mut self.lines, LineDecoder::new(false)).finish();
         self.read(&rest);
         self.log.lines += u64::from(!rest.is_empty() && !rest.ends_with(b"\n"));
-        self.log.order(self.progress);
+        self.log.order_by_time(self.progress);
         self.log
     }
 
@@ -109,48 +111,47 @@ impl Scanner {
                 let (start, end) = bounds(block, at);
                 let line = bare(&block[start..end.min(start + KNOWN_LENGTH)]);
                 let number = self.log.lines + 1 + count(&block[..at]);
-                Moment { number, at: Stamp::of(&line), writer: writer(&line).map(str::to_owned) }
+                LinePosition { number, at: LogTime::from_line(&line), writer: pod_prefix(&line).map(str::to_owned) }
             });
             *known = Some((known.take().map_or(first, |(first, _)| first), last));
         }
         self.log.lines += count(block);
     }
 
-    /// Reads a line in which something was found. Trouble repeats itself: a line that was read before, at another time, says
-    /// what it said then.
+    /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a multiline secret.
     fn line(&mut self, line: &[u8], number: u64) {
         let is_silent = self.before.is_silent();
         let known = self.known.get(untimed(line)).filter(|_| is_silent).cloned();
         let (rows, text) = known.unwrap_or_else(|| {
-            let said = said(self.before.line(&bare(&readable(line))));
+            let matched = match_line(self.before.line(&bare(&truncate_overlong(line))));
             if is_silent && self.before.is_silent() && line.len() < KNOWN_LENGTH && self.known.len() < KNOWN_MAX {
-                self.known.insert(untimed(line).to_vec(), said.clone());
+                self.known.insert(untimed(line).to_vec(), matched.clone());
             }
-            said
+            matched
         });
-        let at = Stamp::of(&bare(&line[..line.len().min(KNOWN_LENGTH)]));
+        let at = LogTime::from_line(&bare(&line[..line.len().min(KNOWN_LENGTH)]));
         for row in rows {
-            self.log.take(row, number, &text, at);
+            self.log.record_match(row, number, &text, at);
         }
     }
 }
 
-/// Returns what a masked line says.
-fn said(line: String) -> Said {
+/// Matches a masked line against the signatures.
+fn match_line(line: String) -> LineMatch {
     let line = if line.contains('\\') { masked_line(&unquoted(&line)) } else { line };
     let matcher = Matcher::get();
-    let Some(at) = matcher.next(line.as_bytes(), 0) else { return Said::default() };
+    let Some(at) = matcher.next(line.as_bytes(), 0) else { return LineMatch::default() };
     let text = around(&line, at);
     (matcher.rows(text), text.to_owned())
 }
 
-/// Returns where the line starts and ends in which an offset lies.
+/// Returns the start and end of the line that contains the offset `at`.
 fn bounds(block: &[u8], at: usize) -> (usize, usize) {
     let start = memrchr(b'\n', &block[..at]).map_or(0, |end| end + 1);
     (start, memchr(b'\n', &block[at..]).map_or(block.len(), |end| at + end))
 }
 
-/// Returns a line without the time at its start, which is another one each time.
+/// Returns a line without its leading timestamp.
 fn untimed(line: &[u8]) -> &[u8] {
     let end = line.iter().position(|byte| !byte.is_ascii_digit() && !b" .,:/+-TZ".contains(byte));
     &line[end.filter(|end| *end >= TIME_MIN).unwrap_or_default()..]
@@ -165,8 +166,8 @@ fn count(block: &[u8]) -> u64 {
 mod tests {
     use super::*;
 
-    /// Returns what a log says: ids with count, first and last line.
-    fn said(text: &[u8], block: usize) -> Vec<(&'static str, u64, u64, u64)> {
+    /// Returns the signature id, count, first line and last line of each sighting.
+    fn scan(text: &[u8], block: usize) -> Vec<(&'static str, u64, u64, u64)> {
         let mut scanner = Scanner::new("x");
         text.chunks(block).for_each(|part| scanner.feed(part));
         let log = scanner.finish();
@@ -178,7 +179,7 @@ mod tests {
         let text = b"a\nb AccessDenied\nc\nfoo NoSuchBucket\nAccess Denied\xff\n\nlast RequestTimeTooSkewed";
         let want = vec![("denied", 2, 2, 5), ("no-such-bucket", 1, 4, 4), ("skewed", 1, 7, 7)];
         for block in [1, 2, 3, 7, 16, 1000] {
-            assert_eq!(said(text, block), want, "{block}");
+            assert_eq!(scan(text, block), want, "{block}");
         }
     }
 
@@ -205,7 +206,7 @@ mod tests {
     #[test]
     fn of_a_line_without_end_the_start_is_read_and_that_is_known() {
         let text = [b"AccessDenied ".to_vec(), vec![b'x'; 5 << 20], b" NoSuchBucket".to_vec()].concat();
-        assert_eq!(said(&text, 65_536), [("denied", 1, 1, 1)]);
+        assert_eq!(scan(&text, 65_536), [("denied", 1, 1, 1)]);
         let mut scanner = Scanner::new("x");
         scanner.feed(&text);
         assert!(scanner.finish().has_long_line);

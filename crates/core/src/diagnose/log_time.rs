@@ -1,5 +1,6 @@
-//! When a line was written, as the programs of a backup write it: RFC 3339, Go's log, xbcloud's short form, zap in JSON.
-//! Comes when lines are read. Must never take a time in the middle of a message for the line's own.
+//! Parses the timestamp of a log line: RFC 3339, Go's `log` format, xbcloud's short format, or zap's JSON.
+//!
+//! Times in the middle of a message are ignored.
 
 use std::sync::LazyLock;
 
@@ -8,13 +9,13 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use regex::Regex;
 
-use super::line::regex;
-use super::origin::without_origin;
+use super::line_text::regex;
+use super::log_metadata::strip_metadata;
 
-/// How far two times may lie apart by their zones alone.
-const ZONES: SignedDuration = SignedDuration::from_hours(14);
+/// The largest offset of a time zone from UTC.
+const MAX_ZONE_OFFSET: SignedDuration = SignedDuration::from_hours(14);
 
-/// The start of a line with a time: seconds since 1970; or day, time of day, zone.
+/// Matches a leading timestamp: Unix seconds, or a date and time with an optional zone.
 static START: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#"^(?:\{.{0,200}?"(?:ts|time|timestamp)":\s*)?(?:time=)?"?"#,
@@ -26,17 +27,17 @@ static START: LazyLock<Regex> = LazyLock::new(|| {
 
 /// When a line was written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Stamp {
-    /// The time; in UTC where the line names no zone, as containers write.
+pub(super) struct LogTime {
+    /// The time. Without a zone it is read as UTC, the default in containers.
     pub(super) at: Timestamp,
-    /// Whether the line names its zone.
+    /// Whether the timestamp includes a time zone.
     pub(super) is_zoned: bool,
 }
 
-impl Stamp {
-    /// Returns when a line was written, where it says so.
-    pub(super) fn of(line: &str) -> Option<Self> {
-        let message = without_origin(line);
+impl LogTime {
+    /// Parses the line's timestamp, if it has one.
+    pub(super) fn from_line(line: &str) -> Option<Self> {
+        let message = strip_metadata(line);
         let found = START.captures(message.trim_start())?;
         let part = |name: &str| found.name(name).map(|part| part.as_str());
         if let Some(epoch) = part("epoch") {
@@ -55,14 +56,14 @@ impl Stamp {
         }
     }
 
-    /// Returns whether this is later than another time by more than a span, whatever zone a line means that names none.
+    /// Returns whether this time is more than `span` after `other`. If only one has a zone, allows for any zone offset.
     pub(super) fn is_after(self, other: Self, span: SignedDuration) -> bool {
-        let doubt = if self.is_zoned == other.is_zoned { SignedDuration::ZERO } else { ZONES };
-        self.at.duration_since(other.at) > span + doubt
+        let margin = if self.is_zoned == other.is_zoned { SignedDuration::ZERO } else { MAX_ZONE_OFFSET };
+        self.at.duration_since(other.at) > span + margin
     }
 }
 
-/// Returns a time of day in UTC.
+/// Parses a date and time as UTC.
 fn utc(text: &str) -> Option<Timestamp> {
     let local: DateTime = text.parse().ok()?;
     local.to_zoned(TimeZone::UTC).ok().map(|zoned| zoned.timestamp())
@@ -74,7 +75,7 @@ mod tests {
 
     #[test]
     fn reads_the_times_that_programs_write() {
-        let at = |line: &str| Stamp::of(line).map(|stamp| (stamp.at.to_string(), stamp.is_zoned));
+        let at = |line: &str| LogTime::from_line(line).map(|stamp| (stamp.at.to_string(), stamp.is_zoned));
         let day = |is_zoned| Some(("2026-11-22T03:00:30Z".to_owned(), is_zoned));
         for (line, is_zoned) in [
             ("2026-11-22T03:00:30Z Could not connect", true),
@@ -97,11 +98,11 @@ mod tests {
 
     #[test]
     fn a_time_without_zone_is_later_only_where_no_zone_could_undo_it() {
-        let of = |line: &str| Stamp::of(line).unwrap();
-        let zoned = of("2026-11-22T03:00:00Z x");
-        let bare = of("2026-11-22 13:00:00 x");
+        let from_line = |line: &str| LogTime::from_line(line).unwrap();
+        let zoned = from_line("2026-11-22T03:00:00Z x");
+        let bare = from_line("2026-11-22 13:00:00 x");
         assert!(!bare.is_after(zoned, SignedDuration::ZERO) && !zoned.is_after(bare, SignedDuration::ZERO));
-        assert!(of("2026-11-22T13:00:00Z x").is_after(zoned, SignedDuration::from_hours(9)));
-        assert!(of("2026-11-23 13:00:00 x").is_after(zoned, SignedDuration::from_hours(1)));
+        assert!(from_line("2026-11-22T13:00:00Z x").is_after(zoned, SignedDuration::from_hours(9)));
+        assert!(from_line("2026-11-23 13:00:00 x").is_after(zoned, SignedDuration::from_hours(1)));
     }
 }

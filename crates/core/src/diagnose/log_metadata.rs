@@ -1,22 +1,23 @@
-//! Where a line comes from, as programs that collect logs write it around the message: the pod and container that `kubectl
-//! logs --prefix` and stern put before it, the fields of fluent bit and its like beside it, the port that a client got by
-//! chance. Comes before a line is read: what these are called says nothing of what is wrong.
+//! Removes the metadata around a log message, so that a pod name or port number cannot match a signature by accident.
+//!
+//! This covers the prefixes of `kubectl logs --prefix` and stern, the JSON fields of log shippers such as Fluent Bit,
+//! and a client's ephemeral port.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::line::regex;
+use super::line_text::regex;
 
-/// `[pod/NAME/CONTAINER] ` of kubectl; `NAME CONTAINER ` of stern, where the container is one of a backup's.
+/// Matches kubectl's `[pod/NAME/CONTAINER] `, and stern's `NAME CONTAINER ` for the containers involved in backups.
 static PREFIX: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r"^(?:\[pod/[a-z0-9.-]+/[a-z0-9.-]+\] ?",
         r"|[a-z0-9][a-z0-9.-]* (?:xtrabackup|pitr|backup-init|percona-xtradb-cluster-operator) (?:│ )?)",
     ))
 });
-/// Fields that name the origin, and the object in which fluent bit and vector put them.
+/// Matches JSON metadata fields, and the `kubernetes` object that Fluent Bit and Vector add.
 static FIELDS: LazyLock<Regex> = LazyLock::new(|| {
     regex(concat!(
         r#""kubernetes":\s*\{[^{}]*(?:\{[^{}]*\}[^{}]*)*\}"#,
@@ -25,19 +26,19 @@ static FIELDS: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
-/// The client's end of a connection, as Go names it: `10.1.2.3:33062->10.0.0.1:9000`.
-static OWN_END: LazyLock<Regex> = LazyLock::new(|| regex(r"[0-9a-f.:\[\]]+:\d{1,5}->"));
+/// Matches the client's address in a Go network error: `10.1.2.3:33062->10.0.0.1:9000`.
+static CLIENT_ADDRESS: LazyLock<Regex> = LazyLock::new(|| regex(r"[0-9a-f.:\[\]]+:\d{1,5}->"));
 
-/// Returns the pod and the container that wrote a line, where it begins with them.
-pub(super) fn writer(line: &str) -> Option<&str> {
+/// Returns the line's pod and container prefix, if it has one.
+pub(super) fn pod_prefix(line: &str) -> Option<&str> {
     PREFIX.find(line).map(|found| found.as_str())
 }
 
-/// Returns a line without what tells its origin.
-pub(super) fn without_origin(line: &str) -> Cow<'_, str> {
+/// Returns the line without its metadata.
+pub(super) fn strip_metadata(line: &str) -> Cow<'_, str> {
     let message = PREFIX.find(line).map_or(line, |found| &line[found.end()..]);
-    let bare = if message.contains("\":") { FIELDS.replace_all(message, "\"\"") } else { Cow::Borrowed(message) };
-    if bare.contains("->") { Cow::Owned(OWN_END.replace_all(&bare, "").into_owned()) } else { bare }
+    let stripped = if message.contains("\":") { FIELDS.replace_all(message, "\"\"") } else { Cow::Borrowed(message) };
+    if stripped.contains("->") { Cow::Owned(CLIENT_ADDRESS.replace_all(&stripped, "").into_owned()) } else { stripped }
 }
 
 #[cfg(test)]
@@ -45,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn takes_off_what_collectors_of_logs_add() {
+    fn strips_prefixes_metadata_fields_and_client_addresses() {
         for (line, message) in [
             ("[pod/cluster1-pxc-0/xtrabackup] x refused", "x refused"),
             ("cluster1-pxc-0 xtrabackup │ x refused", "x refused"),
@@ -62,7 +63,7 @@ mod tests {
             ("read tcp 10.1.2.3:33062->10.0.0.1:9000: reset", "read tcp 10.0.0.1:9000: reset"),
             ("read tcp [fd00::1]:44441->[fd00::2]:9000: reset", "read tcp [fd00::2]:9000: reset"),
         ] {
-            assert_eq!(without_origin(line), message);
+            assert_eq!(strip_metadata(line), message);
         }
     }
 }

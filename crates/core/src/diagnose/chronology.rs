@@ -1,0 +1,156 @@
+//! Puts evidence in chronological order, and marks the logs that later events have made outdated.
+//!
+//! Two logs are only compared if both have a time. If a time zone had to be assumed, a note says so.
+
+use std::collections::BTreeMap;
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::cause::Confidence;
+use super::evidence::{DatedLog, Form, Log, Sighting};
+use super::line_subject::StorageHosts;
+use super::log_time::LogTime;
+use super::meaning::interpret;
+use super::outcome::ends_in_success;
+use super::probe::is_probe;
+use super::signature::Says;
+
+/// How much later an error must be to supersede another. Retries of one backup can log both within this time.
+pub(super) const SUPERSEDE_AFTER: SignedDuration = SignedDuration::from_hours(1);
+
+/// The position of a line in a log.
+#[derive(Debug, Clone)]
+pub(super) struct LinePosition {
+    pub(super) number: u64,
+    /// The line's timestamp, if it has one.
+    pub(super) at: Option<LogTime>,
+    /// The pod that wrote the line, if the log combines several pods.
+    pub(super) writer: Option<String>,
+}
+
+impl Log {
+    /// Records the latest uploads, and reverses all line positions if the log starts with its newest line.
+    ///
+    /// `uploads` holds the first and last upload line for binlogs, then for backup chunks.
+    pub(super) fn order_by_time(&mut self, uploads: [Option<(LinePosition, LinePosition)>; 2]) {
+        let is_newest_first = self.is_newest_first(&uploads);
+        let line_count = self.lines;
+        let reverse = |number: u64| line_count + 1 - number;
+
+        let [last_binlog, last_chunk] = uploads.map(|upload| {
+            let (first, last) = upload?;
+            Some(if is_newest_first { LinePosition { number: reverse(first.number), ..first } } else { last })
+        });
+        self.binlog_at = last_binlog.map_or(0, |line| line.number);
+        self.progress_at = last_chunk.as_ref().map_or(0, |line| line.number);
+        self.uploader = last_chunk.and_then(|line| line.writer);
+
+        if is_newest_first {
+            for sighting in &mut self.sightings {
+                (sighting.first, sighting.last) = (reverse(sighting.last), reverse(sighting.first));
+                std::mem::swap(&mut sighting.first_at, &mut sighting.at);
+            }
+        }
+    }
+
+    /// Returns whether the timestamps go backwards more often than forwards.
+    fn is_newest_first(&self, uploads: &[Option<(LinePosition, LinePosition)>]) -> bool {
+        let mut lines = Vec::new();
+        for sighting in &self.sightings {
+            lines.extend([(sighting.first, sighting.first_at), (sighting.last, sighting.at)]);
+        }
+        for (first, last) in uploads.iter().flatten() {
+            lines.extend([(first.number, first.at), (last.number, last.at)]);
+        }
+        lines.sort_by_key(|(number, _)| *number);
+
+        let times: Vec<LogTime> = lines.into_iter().filter_map(|(_, time)| time).collect();
+        let comparable = times.windows(2).filter(|pair| pair[0].is_zoned == pair[1].is_zoned);
+        let backwards = comparable.clone().filter(|pair| pair[0].at > pair[1].at).count();
+        let forwards = comparable.filter(|pair| pair[0].at < pair[1].at).count();
+        backwards > forwards
+    }
+}
+
+/// Marks the logs that a later Backup or a later successful log supersedes. Returns the logs and notes for the user.
+pub(super) fn mark_outdated<'a>(logs: &[DatedLog<'a>], hosts: &StorageHosts) -> (Vec<DatedLog<'a>>, Vec<String>) {
+    let mut logs = logs.to_vec();
+    mark_earlier_backups(&mut logs, hosts);
+
+    let mut notes = Vec::new();
+    if let Some((success, time)) = last_success(&logs) {
+        for dated in &mut logs {
+            if dated.log.name == success.name || !ends_before(dated.log, time) {
+                continue;
+            }
+            notes.push(format!(
+                "`{}` ends before the successful backup in `{}`{}",
+                dated.log.name,
+                success.name,
+                time_zone_caveat(time)
+            ));
+            dated.has_later_success = true;
+            // A successful backup does not show that the binlog collector works.
+            dated.is_outdated |= !dated.log.sightings.iter().any(|sighting| sighting.is_from_collector);
+        }
+    }
+    (logs, notes)
+}
+
+/// Finds the newest Backup whose logs show a likely cause, and marks the logs of all earlier Backups as outdated.
+/// Their problem has either been fixed or appears again in the newer logs.
+fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
+    let mut start_times: BTreeMap<&'a str, Timestamp> = BTreeMap::new();
+    for log in logs.iter().map(|dated| dated.log) {
+        if let (Some(backup), Some(time)) = (&log.about.backup, log.about.at) {
+            let start = start_times.entry(backup).or_insert(time);
+            *start = time.min(*start);
+        }
+    }
+    let sort_key = |log: &'a Log| {
+        let backup = log.about.backup.as_deref()?;
+        Some((*start_times.get(backup)?, backup))
+    };
+    let shows_cause = |log: &Log| {
+        log.sightings
+            .iter()
+            .filter_map(|sighting| interpret(log, sighting, hosts))
+            .any(|meaning| meaning.confidence >= Confidence::Likely)
+    };
+
+    let newest = logs
+        .iter()
+        .filter(|dated| !dated.is_outdated && shows_cause(dated.log))
+        .filter_map(|dated| sort_key(dated.log))
+        .max();
+    let Some(newest) = newest else { return };
+    for dated in logs {
+        dated.is_outdated |= sort_key(dated.log).is_some_and(|key| key < newest);
+    }
+}
+
+/// Returns the user-supplied log with the most recent successful backup, and the time of that success.
+fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
+    let successful = logs.iter().map(|dated| dated.log).filter(|log| is_user_supplied(log) && ends_in_success(log));
+    let with_times = successful.filter_map(|log| {
+        let succeeded = log.sightings.iter().filter(|sighting| sighting.signature.says == Says::Succeeded);
+        Some((log, succeeded.max_by_key(|sighting| sighting.last)?.at?))
+    });
+    with_times.max_by_key(|(_, time)| time.at)
+}
+
+/// Returns whether `log` is user-supplied and its last matching line, ignoring commands, is older than `time`.
+fn ends_before(log: &Log, time: LogTime) -> bool {
+    let is_command = |sighting: &&Sighting| matches!(sighting.signature.says, Says::Typed | Says::Scripted);
+    let last = log.sightings.iter().filter(|sighting| !is_command(sighting)).max_by_key(|sighting| sighting.last);
+    is_user_supplied(log) && last.and_then(|last| last.at).is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
+}
+
+fn is_user_supplied(log: &Log) -> bool {
+    log.about.form == Form::Given && !is_probe(&log.name)
+}
+
+/// Returns the suffix for a note that relies on `time`. Empty if the time has a zone.
+pub(super) fn time_zone_caveat(time: LogTime) -> &'static str {
+    if time.is_zoned { "" } else { " (assuming UTC for times without a time zone)" }
+}

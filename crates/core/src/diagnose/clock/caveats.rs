@@ -1,0 +1,97 @@
+//! The unknowns, warnings and assumptions that are shown with the risk clock, so that users can judge its numbers.
+
+use super::facts::ClockFacts;
+use crate::model::backup::Schedule;
+use crate::model::binlog::ExpiryFrom;
+use crate::model::cron::{Cron, Hazard, hazard};
+
+/// Lists the questions that the available data cannot answer.
+pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
+    let mut unknown = Vec::new();
+    if facts.live.is_none() {
+        let reason =
+            if facts.is_unread { "the cluster could not be read" } else { "no cluster was read (`--context NAME`)" };
+        unknown.push(format!("which backups exist and which were missed: Git does not show it, and {reason}"));
+    }
+    if let Some(live) = &facts.live {
+        if live.is_paused {
+            unknown.push("when the next backup runs: the cluster is paused, and the operator makes none".to_owned());
+        }
+        for Schedule { name, .. } in &facts.backup.schedules {
+            let has_backup =
+                facts.backups().into_iter().flatten().any(|backup| backup.schedule.as_deref() == Some(name));
+            if !has_backup && !live.begun.contains_key(name) {
+                unknown
+                    .push(format!("which backups `{name}` missed: it has made none yet, and its start is not known"));
+            }
+        }
+    }
+    if facts.bucket.lifecycle_days.is_none()
+        && facts.backup.storages.values().any(|storage| storage.kind() != "filesystem")
+    {
+        unknown.push("whether lifecycle rules of a bucket delete old backups".to_owned());
+    }
+    unknown
+}
+
+/// Lists the settings that prevent scheduled backups or crash the operator (docs/operator.md 12.32).
+pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if facts.is_paused() {
+        warnings.push("the cluster is paused (`spec.pause`): no backup runs".to_owned());
+    }
+    if facts.backup.schedules.is_empty() {
+        warnings.push("there is no schedule: no backup will run by itself".to_owned());
+    }
+    for schedule in &facts.backup.schedules {
+        let reason = match hazard(&schedule.cron) {
+            Some(Hazard::Every) => "it crashes the operator, and no later schedule runs",
+            Some(Hazard::Unreadable) => "the operator cannot read it, and makes no backup for it",
+            Some(Hazard::ShortChecksum) => {
+                "it crashes the operator when it is due, because its checksum is too short: choose another minute"
+            }
+            None if is_never_due(facts, schedule) => "that day does not exist",
+            None => continue,
+        };
+        warnings.push(format!("cron `{}` of `{}`: {reason}", schedule.cron, schedule.name));
+    }
+    warnings
+}
+
+/// Returns whether no run of a schedule will ever be due.
+fn is_never_due(facts: &ClockFacts<'_>, schedule: &Schedule) -> bool {
+    Cron::parse(&schedule.cron).is_some_and(|cron| cron.runs_after(facts.now).next().is_none())
+}
+
+/// Lists the unchecked assumptions behind the risk clock.
+pub fn assumptions(facts: &ClockFacts<'_>) -> Vec<String> {
+    let crons: Vec<Cron> = facts.backup.schedules.iter().filter_map(|schedule| Cron::parse(&schedule.cron)).collect();
+    let mut assumptions = Vec::new();
+    if crons.iter().any(|cron| cron.zone().is_none()) {
+        assumptions.push("the operator's container runs in UTC, and so do crons without a time zone");
+    }
+    if crons.iter().any(|cron| cron.zone().is_some()) {
+        assumptions.push("the operator's container knows the time zones of the crons");
+    }
+    if facts.backup.pitr.storage.is_some() {
+        assumptions.extend(binlog_expiry_assumption(facts.binlogs.from));
+        assumptions.push("no node lost its binlogs through a full volume or by hand");
+    }
+    if facts.live.is_some() {
+        assumptions.push("no Backup object was deleted by hand");
+    }
+    assumptions.into_iter().map(str::to_owned).collect()
+}
+
+fn binlog_expiry_assumption(source: ExpiryFrom) -> Option<&'static str> {
+    match source {
+        ExpiryFrom::Default8 => Some(
+            "`binlog_expire_logs_seconds` is 2592000, the default of MySQL 8: nothing in `spec.pxc.configuration` sets it",
+        ),
+        ExpiryFrom::Default57 => {
+            Some("`expire_logs_days` is 0, the default of MySQL 5.7: nothing in `spec.pxc.configuration` sets it")
+        }
+        ExpiryFrom::Configuration => Some("the nodes run with the binlog settings of `spec.pxc.configuration`"),
+        ExpiryFrom::Told => None,
+    }
+}

@@ -1,0 +1,96 @@
+//! Calculates when the backups and binlogs that a restore needs may expire.
+//!
+//! Each deadline is a lower bound: expiry often runs late, and does not run at all while a storage is down.
+
+use jiff::tz::TimeZone;
+use jiff::{SignedDuration, Timestamp, ToSpan as _};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::facts::ClockFacts;
+use super::restore_points::{Good, Restorable};
+use crate::model::binlog::BinlogExpiry;
+
+/// When the bucket's lifecycle rule deletes backups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Expiries {
+    /// The age in days at which the rule deletes an object.
+    pub days: u32,
+    /// The earliest expiry of the oldest successful backup.
+    pub oldest: Option<Timestamp>,
+    /// The earliest expiry of the newest successful backup.
+    pub newest: Option<Timestamp>,
+}
+
+/// When the database nodes may purge binlogs that have not been uploaded.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct BinlogClock {
+    /// How long the nodes keep binlogs.
+    #[serde(flatten)]
+    pub expiry: BinlogExpiry,
+    /// The earliest time at which a binlog written after the newest restore point may be purged.
+    pub safe_until: Option<Timestamp>,
+}
+
+/// The deadline for acting before data is lost.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ActBefore {
+    /// The time of the deadline.
+    pub at: Timestamp,
+    /// The data that is lost then.
+    pub reason: FirstLoss,
+    /// Whether the deadline has passed.
+    pub is_past: bool,
+}
+
+/// The data that expires first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum FirstLoss {
+    /// Nodes purge binlogs that were not collected: changes between the newest restorable point and the next full backup.
+    BinlogsPurged,
+    /// A lifecycle rule deletes the newest good backup.
+    NewestExpires,
+}
+
+/// Returns when `backups` (oldest first) expire, or `None` if no lifecycle rule is known.
+pub(super) fn backup_expiries(facts: &ClockFacts<'_>, backups: &[Good]) -> Option<Expiries> {
+    let days = facts.bucket.lifecycle_days?;
+    let expiry = |backup: &Good| earliest_expiry(facts, days, backup.began);
+    Some(Expiries { days, oldest: backups.first().and_then(expiry), newest: backups.last().and_then(expiry) })
+}
+
+/// Returns the earliest expiry of an object. Lifecycle rules count whole UTC days, excluding the day on which the
+/// object was written (docs/s3.md 4). Object lock can delay the expiry.
+fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Option<Timestamp> {
+    let day = written.to_zoned(TimeZone::UTC).date().checked_add((i64::from(days) + 1).days()).ok()?;
+    let by_rule = day.to_zoned(TimeZone::UTC).ok()?.timestamp();
+    let locked = facts.bucket.lock_days.map(|days| SignedDuration::from_hours(24 * i64::from(days)));
+    let by_lock = locked.and_then(|locked| written.checked_add(locked).ok());
+    Some(by_lock.map_or(by_rule, |by_lock| by_lock.max(by_rule)))
+}
+
+/// Returns when binlogs may be purged, or `None` if no binlog storage is configured.
+pub(super) fn binlog_clock(facts: &ClockFacts<'_>, restorable: Option<&Restorable>) -> Option<BinlogClock> {
+    facts.backup.pitr.storage.as_ref()?;
+    let expiry = facts.binlogs;
+    let retention = expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(SignedDuration::from_secs);
+    let safe_until = match (restorable, retention) {
+        // A binlog with changes after the restore point was closed after it, so it cannot expire sooner than this.
+        (Some(point), Some(retention)) => point.at.checked_add(retention).ok(),
+        _ => None,
+    };
+    Some(BinlogClock { expiry, safe_until })
+}
+
+/// Returns the earlier of the binlog purge and the expiry of the newest backup.
+pub(super) fn earliest_deadline(
+    now: Timestamp,
+    expiries: Option<Expiries>,
+    binlogs: Option<BinlogClock>,
+) -> Option<ActBefore> {
+    let purged = binlogs.and_then(|binlogs| binlogs.safe_until).map(|time| (time, FirstLoss::BinlogsPurged));
+    let expired = expiries.and_then(|expiries| expiries.newest).map(|time| (time, FirstLoss::NewestExpires));
+    let (time, reason) = [purged, expired].into_iter().flatten().min()?;
+    Some(ActBefore { at: time, reason, is_past: time <= now })
+}

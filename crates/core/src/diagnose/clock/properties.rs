@@ -1,0 +1,152 @@
+//! Property tests for the risk clock, with random schedules and Backup histories.
+
+use std::collections::BTreeSet;
+
+use proptest::prelude::*;
+use serde_json::json;
+
+use super::tests::{backup_spec, backup_with_status, first_missed_run, live_facts, successful_backup, time};
+use super::*;
+use crate::model::observed::BackupObject;
+
+/// Frequent and rare schedules, some in time zones with daylight saving time.
+const CRONS: [&str; 9] = [
+    "* * * * *",
+    "*/7 * * * *",
+    "0 * * * *",
+    "30 2 * * *",
+    "CRON_TZ=Europe/Berlin 30 2 * * *",
+    "CRON_TZ=Australia/Lord_Howe */20 1-2 * * *",
+    "TZ=America/Sao_Paulo 0 0 * * *",
+    "15 */3 * * 6",
+    "0 0 31 2 *",
+];
+/// Start times shortly before a daylight saving change in one of those zones.
+const STARTS: [&str; 3] = ["2026-10-24T12:00:00Z", "2026-04-04T06:00:00Z", "2018-11-03T20:00:00Z"];
+
+/// Returns a time some minutes and seconds after the start.
+fn time_after(start: &str, minutes: i64, seconds: i64) -> String {
+    time(start).checked_add(SignedDuration::from_secs(minutes * 60 + seconds)).unwrap().to_string()
+}
+
+/// A generated backup run. Its time is an offset from the start of the test period.
+#[derive(Debug, Clone)]
+struct Run {
+    minute: i64,
+    second: i64,
+    outcome: Outcome,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Outcome {
+    Succeeded,
+    Failed,
+    Running,
+    OtherScheduleSucceeded,
+}
+
+fn backup_objects(start: &str, runs: &[Run]) -> Vec<BackupObject> {
+    let to_object = |run: &Run| {
+        let created = time_after(start, run.minute, run.second);
+        match run.outcome {
+            Outcome::Succeeded => successful_backup("daily", &created),
+            Outcome::Failed => backup_with_status("daily", &created, &json!({"state": "Failed"})),
+            Outcome::Running => backup_with_status("daily", &created, &json!({"state": "Running"})),
+            Outcome::OtherScheduleSucceeded => {
+                backup_with_status("other", &created, &json!({"state": "Succeeded", "completed": created}))
+            }
+        }
+    };
+    runs.iter().map(to_object).collect()
+}
+
+/// Counts the due runs without a Backup by checking every minute since the last success, or since the first Backup.
+fn count_missed_by_brute_force(cron: &Cron, backups: &[BackupObject], now: Timestamp) -> Option<usize> {
+    let mut daily: Vec<&BackupObject> =
+        backups.iter().filter(|backup| backup.schedule.as_deref() == Some("daily")).collect();
+    daily.sort_by_key(|backup| backup.meta.created);
+    let created = |backup: &&BackupObject| backup.meta.created.unwrap();
+    let successful = daily.iter().filter(|backup| backup.state == crate::model::observed::BackupState::Succeeded);
+    let first = daily.first().map(|backup| created(backup) - SignedDuration::from_mins(2));
+    let since = successful.map(created).max().or(first)?;
+
+    let start = since - SignedDuration::from_mins(3);
+    let due: BTreeSet<Timestamp> = cron.runs_after(start).take_while(|run| *run <= now).collect();
+    let mut minute = Timestamp::from_second(since.as_second() / 60 * 60).unwrap();
+    let mut missed = 0;
+    while minute + SignedDuration::from_mins(2) <= now {
+        let next = minute + SignedDuration::from_mins(1);
+        let end = if due.contains(&next) { next } else { minute + SignedDuration::from_mins(2) };
+        let has_backup = daily.iter().map(created).any(|time| time > since && time >= minute && time < end);
+        missed += usize::from(minute > since && due.contains(&minute) && !has_backup);
+        minute = next;
+    }
+    Some(missed)
+}
+
+fn runs() -> impl Strategy<Value = Vec<Run>> {
+    let outcomes = vec![Outcome::Succeeded, Outcome::Failed, Outcome::Running, Outcome::OtherScheduleSucceeded];
+    let run = (0_i64..1500, 0_i64..60, proptest::sample::select(outcomes)).prop_map(|(minute, second, outcome)| Run {
+        minute,
+        second,
+        outcome,
+    });
+    proptest::collection::vec(run, 0..12)
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(128))]
+
+    #[test]
+    fn missed_runs_match_a_brute_force_count(
+        cron in proptest::sample::select(&CRONS[..]), start in proptest::sample::select(&STARTS[..]),
+        runs in runs(), minutes in 0_i64..2000,
+    ) {
+        let spec = backup_spec(&[("daily", cron)], false);
+        let backups = backup_objects(start, &runs);
+        let now = time_after(start, minutes, 30);
+
+        let clock = read(&live_facts(&now, &spec, &backups));
+        let missed = clock.schedules[0].missed.as_ref().map(|missed| missed.without_backup as usize);
+        prop_assert_eq!(missed, count_missed_by_brute_force(&Cron::parse(cron).unwrap(), &backups, time(&now)));
+    }
+
+    #[test]
+    fn missed_runs_and_risk_never_decrease_over_time(
+        cron in proptest::sample::select(&CRONS[..]), runs in runs(), minutes in 0_i64..2000, more in 0_i64..2000,
+    ) {
+        let runs: Vec<_> = runs.into_iter().filter(|run| run.minute <= minutes).collect();
+        let spec = backup_spec(&[("daily", cron)], true);
+        let backups = backup_objects(STARTS[0], &runs);
+        let clock_at = |minutes| read(&live_facts(&time_after(STARTS[0], minutes, 0), &spec, &backups));
+        let earlier = clock_at(minutes);
+        let later = clock_at(minutes + more);
+
+        let missed = |clock: &RiskClock| clock.missed_runs().map(|(_, missed)| missed.count()).sum::<u32>();
+        prop_assert!(missed(&earlier) <= missed(&later));
+        prop_assert!(earlier.at_risk_seconds <= later.at_risk_seconds);
+        prop_assert!(earlier.schedules[0].next <= later.schedules[0].next || later.schedules[0].next.is_none());
+        if missed(&earlier) > 0 {
+            prop_assert_eq!(first_missed_run(&earlier), first_missed_run(&later));
+        }
+        prop_assert_eq!(&earlier.newest_backup, &later.newest_backup);
+        prop_assert_eq!(&earlier.restorable, &later.restorable);
+        prop_assert_eq!(earlier.binlogs, later.binlogs);
+        let deadline = |clock: &RiskClock| clock.act_before.map(|deadline| deadline.at);
+        prop_assert_eq!(deadline(&earlier), deadline(&later));
+    }
+
+    #[test]
+    fn the_order_of_backups_does_not_matter(runs in runs(), seed in any::<prop::sample::Index>()) {
+        let spec = backup_spec(&[("daily", "*/7 * * * *")], true);
+        let mut backups = backup_objects(STARTS[0], &runs);
+        let now = time_after(STARTS[0], 1600, 0);
+        let before = read(&live_facts(&now, &spec, &backups.clone()));
+
+        let offset = if backups.is_empty() { 0 } else { seed.index(backups.len()) };
+        backups.rotate_left(offset);
+        prop_assert_eq!(&read(&live_facts(&now, &spec, &backups)), &before);
+        backups.reverse();
+        prop_assert_eq!(&read(&live_facts(&now, &spec, &backups)), &before);
+    }
+}

@@ -1,0 +1,160 @@
+//! Finds the points in time that a cluster can be restored to.
+//!
+//! A restore point is the end of a successful full backup, or a later time if the operator reports that binlogs follow
+//! the backup without a gap.
+
+use jiff::Timestamp;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::facts::ClockFacts;
+use crate::model::observed::{BackupObject, BackupState};
+
+/// A backup that succeeded.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Good")]
+// RENAME: SuccessfulBackup
+pub struct Good {
+    /// The name of the Backup.
+    pub name: String,
+    /// The schedule that made it.
+    pub schedule: Option<String>,
+    /// Its storage.
+    pub storage: String,
+    /// When the backup completed.
+    pub at: Timestamp,
+    /// When the backup started. Lifecycle expiry is calculated from this time.
+    #[serde(skip)]
+    pub began: Timestamp,
+}
+
+/// A point in time that the cluster can be restored to.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Restorable")]
+// RENAME: RestorePoint
+pub struct Restorable {
+    /// The time that the restore reaches.
+    pub at: Timestamp,
+    /// The Backup that the restore starts from.
+    pub backup: String,
+    /// Whether the restore replays binlogs. If not, it stops at the end of the backup.
+    pub by_binlogs: bool,
+    /// A failed storage that must be available again for this restore.
+    pub needs: Option<String>,
+}
+
+/// The status of point-in-time recovery.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Pitr")]
+// RENAME: PitrCoverage
+pub struct Pitr {
+    /// Whether binlogs are collected.
+    pub state: PitrState,
+    /// The latest restorable time.
+    pub until: Option<Timestamp>,
+    /// The Backup after which the binlogs have a gap.
+    pub backup: Option<String>,
+    /// The binlog storage, if it has failed.
+    pub failed_storage: Option<String>,
+}
+
+/// Whether point-in-time recovery is on, and how far it reaches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum PitrState {
+    Off,
+    /// Enabled. The cluster was not read, so the latest restorable time is unknown.
+    On,
+    /// Enabled, but no Backup reports a latest restorable time.
+    Unknown,
+    /// The binlogs after the newest backup have a gap. Recovery is unavailable until the next full backup.
+    Gap,
+    Until,
+}
+
+/// Returns the backups that succeeded and are not being deleted, the oldest first.
+pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<Good> {
+    let summarize = |(time, backup): (Timestamp, &BackupObject)| Good {
+        at: time,
+        began: backup.meta.created.map_or(time, |created| created.min(time)),
+        name: backup.meta.name.clone(),
+        schedule: backup.schedule.as_deref().map(str::to_owned),
+        storage: backup.storage.clone(),
+    };
+    let mut backups: Vec<Good> = usable_backups(facts).map(summarize).collect();
+    backups.sort_by(|a, b| (a.at, &a.name).cmp(&(b.at, &b.name)));
+    backups
+}
+
+/// If the newest backup is on a failed storage, returns the newest one that is not.
+pub(super) fn newest_on_working_storage(facts: &ClockFacts<'_>, backups: &[Good]) -> Option<Good> {
+    let has_failed = |backup: &&Good| facts.failed.contains(&backup.storage);
+    if !has_failed(&backups.last()?) {
+        return None;
+    }
+    backups.iter().rev().find(|backup| !has_failed(backup)).cloned()
+}
+
+/// Returns the newest restore point and, if that needs a failed storage, the newest one that does not.
+pub(super) fn newest_restore_points(facts: &ClockFacts<'_>) -> (Option<Restorable>, Option<Restorable>) {
+    let points = all_restore_points(facts);
+    // On a tie, prefer the point that needs no failed storage.
+    let sort_key = |point: &&Restorable| (point.at, point.needs.is_none(), point.by_binlogs, point.backup.clone());
+    let newest = points.iter().max_by_key(sort_key).cloned();
+    let needs_failed = newest.as_ref().is_some_and(|point| point.needs.is_some());
+    let available = points.iter().filter(|point| needs_failed && point.needs.is_none()).max_by_key(sort_key);
+    (newest, available.cloned())
+}
+
+fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<Restorable> {
+    let find_failed = |storage: &str| facts.failed.iter().find(|name| *name == storage);
+    let failed_binlog_storage = facts.backup.pitr.storage.as_deref().and_then(find_failed);
+
+    let mut points = Vec::new();
+    for (completed, backup) in usable_backups(facts) {
+        let failed_storage = find_failed(&backup.storage);
+        points.push(Restorable {
+            at: completed,
+            backup: backup.meta.name.clone(),
+            by_binlogs: false,
+            needs: failed_storage.cloned(),
+        });
+        if let Some(time) = backup.restorable
+            && backup.pitr_ready != Some(false)
+        {
+            points.push(Restorable {
+                at: time,
+                backup: backup.meta.name.clone(),
+                by_binlogs: true,
+                needs: failed_storage.or(failed_binlog_storage).cloned(),
+            });
+        }
+    }
+    points
+}
+
+/// Returns how far point-in-time recovery reaches.
+pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> Pitr {
+    let newest =
+        usable_backups(facts).max_by_key(|(time, backup)| (*time, &backup.meta.name)).map(|(_, newest)| newest);
+    let gap = newest.filter(|newest| newest.pitr_ready == Some(false)).map(|newest| newest.meta.name.clone());
+    let ready = usable_backups(facts).map(|(_, backup)| backup).filter(|backup| backup.pitr_ready != Some(false));
+    let restorable_times = ready.filter_map(|backup| backup.restorable);
+    let (state, until, backup) = match (gap, restorable_times.max()) {
+        _ if !facts.backup.pitr.enabled => (PitrState::Off, None, None),
+        _ if facts.live.is_none() => (PitrState::On, None, None),
+        (Some(backup), _) => (PitrState::Gap, None, Some(backup)),
+        (None, Some(until)) => (PitrState::Until, Some(until), None),
+        (None, None) => (PitrState::Unknown, None, None),
+    };
+    let failed = facts.failed.iter().find(|name| facts.backup.pitr_on() == Some(name.as_str()));
+    Pitr { state, until, backup, failed_storage: failed.cloned() }
+}
+
+/// Returns the successful Backups that are not being deleted, each with its completion time.
+/// The fallback is the creation time, which never makes a backup look newer than it is.
+fn usable_backups<'a>(facts: &ClockFacts<'a>) -> impl Iterator<Item = (Timestamp, &'a BackupObject)> + use<'a> {
+    let backups = facts.backups().into_iter().flatten();
+    let usable = backups.filter(|backup| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none());
+    usable.filter_map(|backup| Some((backup.completed.or(backup.meta.created)?, backup)))
+}

@@ -1,0 +1,189 @@
+//! The context that Kubernetes objects add to a diagnosis: where and since when backups fail, which backups are about
+//! to be deleted, and which components can be ruled out.
+
+use jiff::{SignedDuration, Timestamp};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::cause::{Cause, Side};
+use super::history::{LocationHistory, all_locations, is_collector_failing};
+use super::observed::{Observed, Unseen};
+use super::obstacle::find_obstacles;
+use super::suspect::Suspect;
+use crate::model::finding::Finding;
+use crate::model::observed::{BackupObject, BackupState, ClusterState};
+
+/// How long deleting a Backup may take on a healthy storage.
+const DELETION_GRACE: SignedDuration = SignedDuration::from_mins(2);
+
+/// The state of one cluster's backups at the diagnosed location (storage endpoint).
+#[derive(Debug, Clone, PartialEq)]
+// RENAME: FailureContext
+pub struct Site {
+    /// The cluster: `namespace/name`.
+    pub cluster: String,
+    /// Its namespace.
+    pub namespace: String,
+    /// The names of the storages at the location, failing ones first.
+    pub storages: Vec<String>,
+    /// The endpoint that the storages share, if known.
+    pub endpoint: Option<String>,
+    /// The period in which backups have been failing.
+    pub since: Option<Since>,
+    /// The last successful backup at the location.
+    pub last_good: Option<Good>,
+    /// The Backups that are being deleted along with their data.
+    // RENAME: pending_deletions
+    pub going: Vec<Going>,
+    /// Other obstacles to backups, and gaps in the evidence.
+    pub findings: Vec<Finding>,
+    /// The components that the objects show to be working, each with the reason.
+    // RENAME: ruled_out
+    pub cleared: Vec<String>,
+    /// The Kubernetes reads that failed.
+    // RENAME: failed_reads
+    pub unseen: Vec<Unseen>,
+}
+
+/// The failures since the last successful backup.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Since")]
+// RENAME: FailurePeriod
+pub struct Since {
+    /// The first failure after the last success.
+    pub at: Timestamp,
+    /// How many Backups failed.
+    pub failed: usize,
+    /// How many Backups are stuck.
+    pub unfinished: usize,
+    /// How many scheduled runs created no Backup.
+    pub missed: u32,
+}
+
+/// The last successful backup at a location.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "GoodBackup")]
+// RENAME: LastGoodBackup
+pub struct Good {
+    /// The name of the Backup.
+    pub name: String,
+    /// When the backup completed.
+    pub at: Timestamp,
+    /// The schedule that created it, or null for a manual backup.
+    pub schedule: Option<String>,
+}
+
+/// A Backup that is being deleted (docs/operator.md 12.6).
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "Going")]
+// RENAME: PendingDeletion
+pub struct Going {
+    /// The name of the Backup.
+    pub name: String,
+    /// Its storage.
+    pub storage: String,
+    /// Where its data is stored.
+    pub destination: String,
+    /// The finalizer that deletes the data.
+    #[serde(skip)]
+    pub finalizer: String,
+    /// The index of that finalizer in `metadata.finalizers`.
+    #[serde(skip)]
+    pub index: usize,
+}
+
+impl Site {
+    /// Collects the context for `location`, where `leading` is the most likely cause.
+    pub(super) fn new(observed: &Observed, location: &str, storages: Vec<String>, leading: &Suspect) -> Self {
+        let history = LocationHistory::new(observed, location);
+        // The location of a volume or of an unknown storage is a placeholder, not an endpoint.
+        let has_endpoint = history.location.contains(':')
+            && !["storage ", "filesystem:"].iter().any(|prefix| history.location.starts_with(prefix));
+        let since = failure_period(observed, &history);
+        let is_healthy = leading.cause == Cause::Healthy;
+        Self {
+            cluster: observed.short(),
+            namespace: observed.namespace.clone(),
+            endpoint: has_endpoint.then(|| history.location.clone()),
+            last_good: last_good(observed, location),
+            going: pending_deletions(observed, location, since.is_some() && !is_healthy),
+            findings: find_obstacles(observed, &history, leading),
+            cleared: ruled_out_components(observed, location, leading, since.as_ref()),
+            unseen: observed.unseen.clone(),
+            since,
+            storages,
+        }
+    }
+}
+
+/// Counts the failures since the last success. Returns `None` if there are none.
+fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<Since> {
+    let schedules =
+        observed.missed_runs.iter().filter(|schedule| observed.place(&schedule.storage) == history.location);
+    let missed: Vec<_> = schedules.filter_map(|schedule| schedule.missed.as_ref()).collect();
+    let failure_times = history.failing.iter().filter_map(|backup| backup.meta.created);
+    let failed = history.failing.iter().filter(|backup| backup.state == BackupState::Failed).count();
+    Some(Since {
+        at: failure_times.chain(missed.iter().filter_map(|runs| runs.first_without)).min()?,
+        failed,
+        unfinished: history.failing.len() - failed,
+        missed: missed.iter().map(|runs| runs.without_backup).sum(),
+    })
+}
+
+/// Returns the last successful backup at `location` that is not being deleted.
+fn last_good(observed: &Observed, location: &str) -> Option<Good> {
+    let is_good = |backup: &&BackupObject| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none();
+    let good =
+        observed.backups_at(location).filter(is_good).max_by_key(|backup| backup.completed.or(backup.meta.created))?;
+    let schedule = good.schedule.as_deref().map(str::to_owned);
+    Some(Good { name: good.meta.name.clone(), at: good.completed.or(good.meta.created)?, schedule })
+}
+
+/// Returns the Backups at `location` whose data will be deleted as soon as the storage works again.
+fn pending_deletions(observed: &Observed, location: &str, is_failing: bool) -> Vec<Going> {
+    let is_overdue = |backup: &&BackupObject| {
+        backup.meta.deleted.is_some_and(|deleted| is_failing || observed.at.duration_since(deleted) > DELETION_GRACE)
+    };
+    let to_pending_deletion = |backup: &BackupObject| {
+        let index = backup.data_finalizer(None)?;
+        Some(Going {
+            name: backup.meta.name.clone(),
+            storage: backup.storage.clone(),
+            destination: backup.destination.clone(),
+            finalizer: backup.meta.finalizers[index].clone(),
+            index,
+        })
+    };
+    let overdue = observed.backups_at(location).filter(is_overdue).filter(|backup| !backup.destination.is_empty());
+    overdue.filter_map(to_pending_deletion).collect()
+}
+
+/// Lists the components that evidently work, if the cause is in the storage or in Kubernetes.
+fn ruled_out_components(
+    observed: &Observed,
+    location: &str,
+    leading: &Suspect,
+    failures: Option<&Since>,
+) -> Vec<String> {
+    if !matches!(leading.cause.side(), Side::Storage | Side::Cluster) {
+        return Vec::new();
+    }
+    let mut components = Vec::new();
+    if observed.cluster.as_ref().is_some_and(ClusterState::is_ready) {
+        components.push("the database: the cluster is ready, according to the operator".to_owned());
+    }
+    for other in all_locations(observed) {
+        if other != location
+            && let Some(success) = last_good(observed, &other)
+            && failures.is_some_and(|failures| success.at > failures.at)
+            && let Some(backup) = observed.backup(&success.name)
+        {
+            components.push(format!("storage `{}`: a backup succeeded there at {}", backup.storage, success.at));
+        }
+    }
+    if !observed.collectors.is_empty() && !is_collector_failing(observed) {
+        components.push("the binlog collector: it runs".to_owned());
+    }
+    components
+}

@@ -1,0 +1,109 @@
+//! Reads the outcome of logs: chooses between `Healthy` and `CannotTell` if they show no specific cause, and lists
+//! caveats such as an empty log.
+
+use super::cause::{Cause, Confidence};
+use super::evidence::{Form, Log};
+use super::meaning::collector_fails;
+use super::probe::{includes_write, is_probe, is_unused_storage_probe};
+use super::signature::Says;
+use super::suspect::{Cite, MAX_CITATIONS, Suspect};
+
+/// The kinds of line that report a failure without giving its cause.
+const FAILURES: [Says; 3] = [Says::Failed, Says::GaveUp, Says::HungUp];
+
+/// Returns `Healthy` or `CannotTell` for logs that show no current cause, with the supporting lines.
+///
+/// `has_undated_error` means that it is unknown whether some error came before or after a success.
+pub(super) fn healthy_or_unknown(logs: &[&Log], resolved: &[Suspect], has_undated_error: bool) -> Suspect {
+    let successful: Vec<&Log> = logs.iter().copied().filter(|log| ends_in_success(log)).collect();
+    let has_real_backup = successful.iter().any(|log| !is_probe(&log.name));
+    // Without a real backup, every probe of a storage in use must have succeeded.
+    let has_inconclusive_probe =
+        logs.iter().any(|log| is_probe(&log.name) && !is_unused_storage_probe(log) && !ends_in_success(log));
+    let is_healthy = !has_undated_error
+        && !successful.is_empty()
+        && !logs.iter().any(|log| ends_in_failure(log))
+        && (has_real_backup || !has_inconclusive_probe);
+
+    // Reads alone prove little, because they also succeed on a full storage.
+    let has_written = has_real_backup || successful.iter().all(|log| includes_write(log));
+    let confidence = if !is_healthy || !has_written {
+        Confidence::Possible
+    } else if resolved.is_empty() {
+        Confidence::Certain
+    } else {
+        Confidence::Likely
+    };
+    let (cause, citations) = if is_healthy {
+        (Cause::Healthy, cite_lines(logs, &[Says::Succeeded]))
+    } else {
+        (Cause::CannotTell, cite_lines(logs, &FAILURES))
+    };
+    let is_from_outside = citations.iter().all(|citation| is_probe(&citation.source));
+    Suspect {
+        cause,
+        confidence,
+        operations: Vec::new(),
+        endpoint: None,
+        count: citations.len() as u64,
+        cites: citations,
+        is_from_outside,
+    }
+}
+
+/// Cites a few lines of the `wanted` kinds.
+fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Cite> {
+    let mut citations = Vec::new();
+    for log in logs {
+        for sighting in &log.sightings {
+            if wanted.contains(&sighting.signature.says)
+                && let Some(line) = sighting.lines.last()
+            {
+                citations.push(Cite::new(log, sighting, line));
+            }
+        }
+    }
+    // Logs from a cluster are sorted oldest first, but the newest matter most.
+    if logs.iter().any(|log| log.about.form != Form::Given) {
+        citations.reverse();
+    }
+    citations.truncate(MAX_CITATIONS);
+    citations
+}
+
+/// Returns whether a backup or the binlog collector is still failing at the end of `log`.
+fn ends_in_failure(log: &Log) -> bool {
+    let has_failure = FAILURES.iter().any(|failure| log.says(*failure));
+    (has_failure && !ends_in_success(log)) || collector_fails(log)
+}
+
+/// Returns whether `log` reports a success with no failure after it.
+pub(super) fn ends_in_success(log: &Log) -> bool {
+    let last_position = |wanted: &[Says]| {
+        let matching = log.sightings.iter().filter(|sighting| wanted.contains(&sighting.signature.says));
+        matching.map(|sighting| sighting.last).max()
+    };
+    last_position(&[Says::Succeeded])
+        .is_some_and(|succeeded| last_position(&FAILURES).is_none_or(|failed| failed < succeeded))
+}
+
+/// Returns notes about logs that are empty, are truncated, or show a success although others show a failure.
+pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
+    let mut notes = Vec::new();
+    let supplied = || logs.iter().filter(|log| log.about.form == Form::Given);
+    let succeeded = |log: &&&Log| log.says(Says::Succeeded);
+    let is_cited =
+        |log: &Log| suspects.iter().flat_map(|suspect| &suspect.cites).any(|citation| citation.source == log.name);
+    let successful = supplied().filter(|log| !is_probe(&log.name)).filter(succeeded);
+    if let Some(log) = successful.into_iter().find(|log| !suspects.is_empty() && !is_cited(log)) {
+        notes.push(format!(
+            "`{}` shows a successful backup: if it is newer than the failed one, the problem is over",
+            log.name
+        ));
+    }
+    let empty = supplied().filter(|log| log.bytes == 0);
+    notes.extend(empty.map(|log| format!("`{}` is empty", log.name)));
+    let truncated = logs.iter().filter(|log| log.has_long_line);
+    notes.extend(truncated.map(|log| format!("`{}` has a very long line: only its start was read", log.name)));
+    notes
+}

@@ -1,0 +1,193 @@
+//! Property tests for diagnosing a cluster with two storages and a random history of Backups.
+
+use jiff::Timestamp;
+use proptest::prelude::*;
+use serde_json::{Value, json};
+
+use super::*;
+use crate::model::live::{Reason, Trouble};
+
+/// The log of a failed backup on the first storage.
+const UNREACHABLE_LOG: &str = "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
+/// The log of a failed backup on the second storage.
+const UNKNOWN_KEY_LOG: &str = "An error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: no\n";
+
+/// A generated backup run.
+#[derive(Debug, Clone, Copy)]
+struct Run {
+    hour: u8,
+    storage: &'static str,
+    succeeded: bool,
+}
+
+/// The kinds of object that the user may not read.
+#[derive(Debug, Clone, Copy)]
+struct Forbidden {
+    cluster: bool,
+    backups: bool,
+    pods: bool,
+}
+
+fn time(hour: u8, minute: u8) -> String {
+    format!("2026-11-22T{hour:02}:{minute:02}:00Z")
+}
+
+/// Returns a snapshot with a Backup for each run and a pod for each failed run.
+fn snapshot(runs: &[Run]) -> Snapshot {
+    let s3_storage =
+        |host: &str| json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": format!("https://{host}:9000")}});
+    let backup_spec =
+        json!({"storages": {"first": s3_storage("minio.a.example"), "second": s3_storage("minio.b.example")}});
+    let cluster = json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "c", "namespace": "pxc", "generation": 1},
+        "spec": {"backup": backup_spec}, "status": {"state": "ready", "observedGeneration": 1}});
+    let backup = |(number, run): (usize, &Run)| {
+        let mut status = json!({"state": if run.succeeded { "Succeeded" } else { "Failed" }});
+        if run.succeeded {
+            status["completed"] = time(run.hour, 30).into();
+        }
+        json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {"name": format!("b{number}"), "namespace": "pxc", "creationTimestamp": time(run.hour, 0)},
+            "spec": {"pxcCluster": "c", "storageName": run.storage}, "status": status})
+    };
+    let pod = |(number, run): (usize, &Run)| {
+        let ended = json!({"exitCode": 1, "reason": "Error"});
+        json!({"apiVersion": "v1", "kind": "Pod",
+            "metadata": {"name": format!("p{number}"), "namespace": "pxc", "creationTimestamp": time(run.hour, 1),
+                "labels": {"percona.com/backup-name": format!("b{number}")}},
+            "status": {"phase": "Failed",
+                "containerStatuses": [{"name": "xtrabackup", "restartCount": 0, "state": {"terminated": ended}}]}})
+    };
+    let failed = runs.iter().enumerate().filter(|(_, run)| !run.succeeded);
+    Snapshot {
+        at: "2026-11-23T01:00:00Z".parse::<Timestamp>().unwrap(),
+        namespace: "pxc".to_owned(),
+        name: "c".to_owned(),
+        cluster: Some(cluster),
+        backups: runs.iter().enumerate().map(backup).collect(),
+        pods: failed.map(pod).collect(),
+        ..Snapshot::default()
+    }
+}
+
+/// Diagnoses the first storage from the snapshot and the logs of its pods.
+fn diagnose_first_storage(snapshot: &Snapshot, runs: &[Run]) -> Diagnosis {
+    let observed = Observed::read(snapshot);
+    let log = |log_id: Spoken| {
+        let number: usize = log_id.pod[1..].parse().unwrap();
+        let mut scanner = Scanner::about(log_id.name(), observed.about(&log_id));
+        let text = if runs[number].storage == "first" { UNREACHABLE_LOG } else { UNKNOWN_KEY_LOG };
+        scanner.feed(text.as_bytes());
+        scanner.finish()
+    };
+    let logs = observed.logs_wanted().into_iter().map(log).collect();
+    diagnose(&Evidence { logs, storage: Some("first".to_owned()), observed: Some(observed), places: Vec::new() })
+}
+
+/// Generates runs at distinct hours, oldest first.
+fn runs() -> impl Strategy<Value = Vec<Run>> {
+    let storage = proptest::sample::select(vec!["first", "second"]);
+    proptest::collection::btree_map(0..23_u8, (storage, any::<bool>()), 1..8).prop_map(|by_hour| {
+        by_hour.into_iter().map(|(hour, (storage, succeeded))| Run { hour, storage, succeeded }).collect()
+    })
+}
+
+/// Replaces the forbidden objects of a snapshot with failed reads.
+fn hide_objects(mut snapshot: Snapshot, forbidden: Forbidden) -> Snapshot {
+    let error = || Trouble::new(Reason::Forbidden, "may not");
+    let mut hide = |is_hidden: bool, label: &str, list: &mut Vec<Value>| {
+        if is_hidden {
+            list.clear();
+            snapshot.unseen.push(Unseen { what: label.to_owned(), trouble: error() });
+        }
+    };
+    hide(forbidden.backups, BACKUPS, &mut snapshot.backups);
+    hide(forbidden.pods, Role::Backup.pods(), &mut snapshot.pods);
+    if forbidden.cluster {
+        snapshot.cluster = None;
+        snapshot.unseen.push(Unseen { what: "the cluster itself".to_owned(), trouble: error() });
+    }
+    snapshot
+}
+
+proptest! {
+    #[test]
+    fn the_newest_backup_of_a_storage_decides(runs in runs()) {
+        let newest = runs.iter().rfind(|run| run.storage == "first");
+        let diagnosis = diagnose_first_storage(&snapshot(&runs), &runs);
+        let expected = match newest {
+            Some(run) if run.succeeded => Cause::Healthy,
+            Some(_) => Cause::EndpointUnreachable,
+            None => Cause::CannotTell,
+        };
+        prop_assert_eq!(diagnosis.leading.cause, expected);
+        let context = diagnosis.site.unwrap();
+        prop_assert_eq!(context.since.is_some(), newest.is_some_and(|run| !run.succeeded));
+
+        let second = runs.iter().rfind(|run| run.storage == "second");
+        let elsewhere: Vec<Cause> = diagnosis.elsewhere.iter().map(|other| other.suspect.cause).collect();
+        let fails = second.is_some_and(|run| !run.succeeded);
+        prop_assert_eq!(elsewhere, if fails { vec![Cause::AccessKeyUnknown] } else { Vec::new() });
+    }
+
+    #[test]
+    fn unreadable_objects_are_not_treated_as_missing(mut runs in runs(), flags in any::<[bool; 3]>()) {
+        let forbidden = Forbidden { cluster: flags[0], backups: flags[1], pods: flags[2] };
+        for run in &mut runs {
+            run.storage = "first";
+            run.succeeded = run.hour % 2 == 1;
+        }
+        runs.push(Run { hour: 23, storage: "first", succeeded: false });
+
+        let diagnosis = diagnose_first_storage(&hide_objects(snapshot(&runs), forbidden), &runs);
+
+        let cause = diagnosis.leading.cause;
+        prop_assert!(cause == Cause::EndpointUnreachable || cause == Cause::CannotTell && forbidden.pods, "{:?}", cause);
+        let context = diagnosis.site.unwrap();
+        prop_assert_eq!(context.unseen.len(), flags.iter().filter(|flag| **flag).count());
+        prop_assert!(forbidden.backups || context.since.is_some());
+        prop_assert!(!forbidden.backups || context.last_good.is_none());
+        prop_assert!(context.findings.iter().all(|finding| finding.id != "pods-gone"), "{:?}", context.findings);
+    }
+
+    #[test]
+    fn order_of_objects_does_not_matter(runs in runs(), seed in any::<u64>()) {
+        let original = snapshot(&runs);
+        let mut other = original.clone();
+        let rotate = |list: &mut Vec<Value>| {
+            let offset = usize::try_from(seed % (list.len().max(1) as u64)).unwrap();
+            list.rotate_left(offset);
+        };
+        rotate(&mut other.backups);
+        rotate(&mut other.pods);
+        prop_assert_eq!(diagnose_first_storage(&original, &runs), diagnose_first_storage(&other, &runs));
+    }
+
+    #[test]
+    fn masking_removes_secrets_and_is_idempotent(secret in "sesame[a-zA-Z0-9/+]{6,20}", index in 0..5_usize) {
+        let mut snapshot = snapshot(&[Run { hour: 3, storage: "first", succeeded: false }]);
+        let texts = [
+            format!("Get https://u:{secret}@minio:9000/: refused"),
+            format!("token: {secret}"),
+            format!("AWS_SECRET_ACCESS_KEY={secret}"),
+            format!("line one\nAuthorization: Bearer {secret}"),
+            format!("xbcloud --s3-secret-key={secret}"),
+        ];
+        let object = snapshot.cluster.as_mut().unwrap();
+        object["metadata"]["annotations"] = json!({"kubectl.kubernetes.io/last-applied-configuration": secret});
+        object["spec"]["backup"]["storages"]["first"]["containerOptions"] = json!({"env": [{"name": "ANY", "value": secret}]});
+        object["spec"]["pxc"] = json!({"configuration": format!("[mysqld]\npassword={secret}\n"), "envVarsSecret": secret});
+        object["status"]["message"] = json!([texts[index]]);
+        snapshot.backups[0]["status"]["error"] = texts[index].clone().into();
+        snapshot.pods[0]["status"]["containerStatuses"][0]["state"] = json!({"waiting": {"reason": "X", "message": texts[index]}});
+        snapshot.pods[0]["spec"] = json!({"containers": [{"env": [{"name": "K", "value": secret}]}]});
+        snapshot.unseen.push(Unseen { what: "x".to_owned(), trouble: Trouble::new(Reason::CannotTell, texts[index].clone()) });
+
+        snapshot.mask();
+        let once = serde_json::to_string(&snapshot).unwrap();
+        prop_assert!(!once.contains(&secret), "{}", once);
+
+        snapshot.mask();
+        prop_assert_eq!(serde_json::to_string(&snapshot).unwrap(), once);
+    }
+}
