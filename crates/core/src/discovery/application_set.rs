@@ -1,4 +1,6 @@
-//! Predicts the Applications of an `ApplicationSet`, to count the sites of a folder and to find Helm releases.
+//! Predicts the Applications that an Argo CD `ApplicationSet` generates. Discovery uses them to count the sites
+//! (Kubernetes clusters) that a folder is deployed to, and to find Helm releases.
+//!
 //! Only plain parameter references are evaluated. Any other template expression stays as written.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -17,7 +19,7 @@ use crate::model::path::RepoPath;
 /// Limits the product of a matrix generator.
 const MAX_APPLICATIONS: usize = 10_000;
 
-/// A parameter that marks the result of a generator that Git cannot answer. No template can refer to it.
+/// A marker parameter for generators that cannot be evaluated from Git. Its name is empty, so no template can use it.
 const OPEN_ENDED: &str = "";
 
 /// Matches `{{name}}`, `{{ .name }}` and `{{ index .path.segments 1 }}`.
@@ -27,8 +29,8 @@ static PARAMETER: LazyLock<Regex> =
 /// The parameters of one Application, by their dotted names.
 type Parameters = BTreeMap<String, String>;
 
-/// Returns the Applications that a set generates. A generator that Git cannot answer, such as `clusters`, gives one
-/// Application with its parameters unresolved.
+/// Returns the Applications that `set` generates. A generator that cannot be evaluated from Git, such as `clusters`,
+/// yields one Application with unresolved parameters.
 pub(super) fn generate_applications(set: &Object, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Object>> {
     let spec = &set.value["spec"];
     let mut applications = Vec::new();
@@ -60,6 +62,7 @@ fn number_destination(application: &mut Value, number: usize) {
     }
 }
 
+/// Evaluates a list, Git, merge or matrix generator. Returns one set of parameters for each Application.
 fn generate_parameters(generator: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parameters>> {
     let mut generated = Vec::new();
     if let Some(list) = generator.get("list") {
@@ -113,14 +116,20 @@ fn git_parameters(git: &Value, scan: &TreeScan<'_>) -> anyhow::Result<Vec<Parame
     Ok(generated)
 }
 
+/// Returns the path parameters of a Git generator, in both the legacy and the Go template syntax.
 fn path_parameters(prefix: &str, folder: &str) -> Parameters {
     let basename = folder.rsplit('/').next().unwrap_or_default();
-    let named = [("", folder), (".path", folder), (".basename", basename), (".basenameNormalized", basename)];
-    let named = named.into_iter().map(|(suffix, value)| (format!("{prefix}{suffix}"), value.to_owned()));
-    let segments = folder.split('/').enumerate().flat_map(|(index, part)| {
-        [format!("{prefix}[{index}]"), format!("index .{prefix}.segments {index}")].map(|name| (name, part.to_owned()))
-    });
-    named.chain(segments).collect()
+    let mut parameters = Parameters::from([
+        (prefix.to_owned(), folder.to_owned()),
+        (format!("{prefix}.path"), folder.to_owned()),
+        (format!("{prefix}.basename"), basename.to_owned()),
+        (format!("{prefix}.basenameNormalized"), basename.to_owned()),
+    ]);
+    for (index, segment) in folder.split('/').enumerate() {
+        parameters.insert(format!("{prefix}[{index}]"), segment.to_owned());
+        parameters.insert(format!("index .{prefix}.segments {index}"), segment.to_owned());
+    }
+    parameters
 }
 
 /// The `directories` or `files` of a Git generator.
@@ -149,6 +158,7 @@ impl PathFilter {
     }
 }
 
+/// Converts nested mappings to parameters with dotted names.
 fn flatten(value: &Value) -> Parameters {
     let mut parameters = Parameters::new();
     for (key, value) in value.as_object().into_iter().flatten() {

@@ -23,17 +23,17 @@ pub(super) struct ConfigReference<'a> {
     pub(super) namespace: Option<&'a str>,
     /// The file that contains the reference.
     pub(super) file: &'a RepoPath,
-    /// The entry point of the site that applies this file.
+    /// The top-level file or kustomization through which `file` is applied. Breaks ties between equally near objects.
     pub(super) entry_point: &'a RepoPath,
 }
 
-/// The objects of one name, each with its file.
+/// The objects with the same name, each with its file.
 type Matches = Vec<(RepoPath, Object)>;
 
 /// The `ConfigMap` and Secret objects of a tree.
 pub(super) struct ConfigObjects<'a> {
     scan: &'a TreeScan<'a>,
-    /// The files that mention each name that has not been requested yet.
+    /// Maps a name to the files that mention it. Built on first use. An entry is removed once its files are parsed.
     mentions: Option<BTreeMap<String, Vec<&'a RepoPath>>>,
     parsed: BTreeSet<&'a RepoPath>,
     by_name: BTreeMap<String, Matches>,
@@ -57,7 +57,8 @@ impl<'a> ConfigObjects<'a> {
         };
         let best = candidates.clone().map(|(file, _)| nearness(file)).max();
         let mut nearest = candidates.filter(|(file, _)| Some(nearness(file)) == best);
-        Ok(nearest.next().filter(|_| nearest.next().is_none()))
+        let first = nearest.next();
+        Ok(if nearest.next().is_some() { None } else { first })
     }
 
     /// Parses the files that mention a name.
@@ -71,7 +72,7 @@ impl<'a> ConfigObjects<'a> {
             if !self.parsed.insert(file) {
                 continue;
             }
-            let values = documents::read(&read_text(self.scan.files, file)?, mentions_config_kind).values;
+            let values = documents::parse_matching(&read_text(self.scan.files, file)?, mentions_config_kind).values;
             for object in values.into_iter().map(Object::new) {
                 self.by_name.entry(object.id.name.clone()).or_default().push((file.clone(), object));
             }

@@ -1,4 +1,7 @@
-//! Recognizes the kustomizations that leeward created in plain folders, and finds the manifests that they do not list.
+//! Checks the kustomizations that `--create-kustomization` added to folders of plain manifests.
+//!
+//! Once a folder has a kustomization, its controller deploys only the listed files. A manifest that is added later
+//! without being listed would silently not be deployed.
 
 use std::collections::BTreeSet;
 
@@ -14,8 +17,8 @@ use crate::model::path::RepoPath;
 
 /// The start of the comment that every release writes into a created kustomization.
 const MARKER: &str = "# Made by leeward: lists what the controller applied";
-/// The number of manifests that a warning names. Its hint names all of them.
-const NAMED_MAX: usize = 3;
+/// The warning's hint still lists all manifests.
+const MAX_MANIFESTS_IN_WARNING: usize = 3;
 
 /// A kustomization that `--create-kustomization` wrote.
 pub struct CreatedKustomization {
@@ -68,19 +71,19 @@ impl CreatedKustomization {
         }
 
         let entries = root.to_resource_entries(&unlisted);
-        let names = entries[..entries.len().min(NAMED_MAX)].join("`, `");
-        let more = match entries.len().saturating_sub(NAMED_MAX) {
+        let names = entries[..entries.len().min(MAX_MANIFESTS_IN_WARNING)].join("`, `");
+        let more = match entries.len().saturating_sub(MAX_MANIFESTS_IN_WARNING) {
             0 => String::new(),
             count => format!(" and {count} more"),
         };
 
         let file = &self.file;
-        let fact = format!(
+        let message = format!(
             "`{file}`, which leeward created, does not list `{names}`{more}: \
              unlisted objects are not deployed, and a controller that prunes deletes them"
         );
         let hint = format!("add {} to `resources` in `{file}`", serde_json::json!(entries));
-        Ok(Some(Finding::warn("kustomization-incomplete", fact).hint(hint)))
+        Ok(Some(Finding::warn("kustomization-incomplete", message).hint(hint)))
     }
 
     /// Warns if this kustomization of a proposal lists a manifest that `base` no longer has.
@@ -91,8 +94,8 @@ impl CreatedKustomization {
         let overlays = self.file.parent().join("recovery")?;
         for path in self.includes.iter().filter(|path| !path.is_in(&overlays)) {
             if base.entry(path.as_str())?.is_none() {
-                let fact = format!("`{}` lists `{path}`, which no longer exists, so it would not build", self.file);
-                return Ok(Some(Finding::warn("kustomization-incomplete", fact)));
+                let message = format!("`{}` lists `{path}`, which no longer exists, so it would not build", self.file);
+                return Ok(Some(Finding::warn("kustomization-incomplete", message)));
             }
         }
         Ok(None)

@@ -1,44 +1,44 @@
-//! Which repository a controller deploys from. Compares the address of an object's source with those of this repository's
-//! remotes. Must never take another repository for this one where the addresses tell them apart.
+//! Decides whether a Flux or Argo CD object deploys from this repository or from another one, by comparing the URL of
+//! its source with the Git remotes.
 
 use serde_json::Value;
 
-use super::flux::text_field;
-use super::owners::DeployClaim;
+use super::deployment::DeployClaim;
+use super::documents::text_field;
 use crate::model::git_address::GitAddress;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::url::without_user;
 
-/// The API group of Flux' sources.
+/// The API group of Flux source objects.
 const GROUP: &str = "source.toolkit.fluxcd.io";
-/// The source that `flux bootstrap` makes: the repository that it writes to.
-const BOOTSTRAP: &str = "flux-system";
+/// The name of the `GitRepository` that `flux bootstrap` creates for the repository that it writes to.
+const BOOTSTRAP_SOURCE: &str = "flux-system";
 
-/// What a controller's object deploys from.
+/// A Flux `sourceRef` or an Argo CD `repoURL`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct DeploySource {
-    /// The kind of the source object; empty for an address in place.
+    /// The kind of the Flux source object. Empty for Argo CD.
     kind: String,
-    /// Its namespace, as far as it is written.
+    /// The namespace of the Flux source object, if known.
     namespace: Option<String>,
-    /// Its name, or the address.
+    /// The name of the Flux source object, or Argo CD's URL.
     name: String,
-    /// Its addresses that can be compared, as far as this tree tells.
+    /// The Git URLs found for the source.
     repositories: Vec<GitAddress>,
 }
 
-/// Whether a source is this repository.
+/// How sure it is that a source is this repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Belonging {
-    ThisRepository,
-    /// It may be; why that is not known.
+pub(super) enum SourceMatch {
+    Certain,
+    /// The source may be this repository. Holds the reason for the doubt.
     Assumed(&'static str),
 }
 
 impl DeploySource {
-    /// Returns what `spec.sourceRef` of a Flux Kustomization names.
-    pub(super) fn of_flux(reference: &Value, namespace: Option<&str>) -> Self {
+    /// Reads `spec.sourceRef` of a Flux Kustomization in `namespace`.
+    pub(super) fn from_flux(reference: &Value, namespace: Option<&str>) -> Self {
         Self {
             kind: text_field(reference, "kind").unwrap_or_default(),
             namespace: text_field(reference, "namespace").or_else(|| namespace.map(str::to_owned)),
@@ -47,48 +47,48 @@ impl DeploySource {
         }
     }
 
-    /// Returns the repository of a source of an Application.
-    pub(super) fn of_argo(source: &Value) -> Self {
+    /// Reads one source of an Argo CD Application.
+    pub(super) fn from_argo(source: &Value) -> Self {
         let name = text_field(source, "repoURL").unwrap_or_default();
         Self { repositories: GitAddress::parse(&name).into_iter().collect(), name, ..Self::default() }
     }
 
-    /// Returns whether an object says the address of a source. Only git has addresses that can be compared: an artifact or a
-    /// bucket can be filled from any repository.
-    pub(super) fn is_told_by(object: &Object) -> bool {
+    /// Returns whether `object` is a Flux `GitRepository`. The URLs of other source kinds cannot be compared, because
+    /// an OCI artifact or a bucket can be filled from any repository.
+    pub(super) fn is_git_repository(object: &Object) -> bool {
         object.id.group == GROUP && object.id.kind == "GitRepository"
     }
 
-    /// Takes the address of such an object when it is the one that is named.
-    pub(super) fn learn(&mut self, object: &Object) {
+    /// Records the URL of `object` if this source refers to it.
+    pub(super) fn add_url_from(&mut self, object: &Object) {
         if self.refers_to(object) {
             self.repositories.extend(object.text("/spec/url").and_then(GitAddress::parse));
         }
     }
 
-    /// Returns whether this is a reference to a source object.
+    /// Returns whether this source is a reference to `object`.
     pub(super) fn refers_to(&self, object: &Object) -> bool {
-        let is_here =
+        let namespace_matches =
             self.namespace.is_none() || object.id.namespace.is_none() || self.namespace == object.id.namespace;
-        is_here && self.kind == object.id.kind && self.name == object.id.name
+        namespace_matches && self.kind == object.id.kind && self.name == object.id.name
     }
 
-    /// Returns whether both get the same files, whatever they are called.
+    /// Returns whether both sources are the same repository, even under different names.
     pub(super) fn is_same(&self, other: &Self) -> bool {
         self == other || self.is_one_of(&other.repositories)
     }
 
     fn is_one_of(&self, repositories: &[GitAddress]) -> bool {
-        self.repositories.iter().any(|one| repositories.iter().any(|other| one.is_same_repository(other)))
+        self.repositories.iter().any(|address| repositories.iter().any(|other| address.is_same_repository(other)))
     }
 
-    /// Returns whether this is what `flux bootstrap` made.
+    /// Returns whether `flux bootstrap` created this source.
     fn is_bootstrap(&self) -> bool {
-        self.kind == "GitRepository" && self.name == BOOTSTRAP
+        self.kind == "GitRepository" && self.name == BOOTSTRAP_SOURCE
     }
 
-    /// Returns what people call it.
-    pub(super) fn shown(&self) -> String {
+    /// Returns the name for messages, without any credentials in the URL.
+    pub(super) fn display_name(&self) -> String {
         match &self.namespace {
             _ if self.kind.is_empty() => without_user(&self.name).into_owned(),
             Some(namespace) => format!("{} {namespace}/{}", self.kind, self.name),
@@ -99,54 +99,55 @@ impl DeploySource {
 
 /// The addresses of this repository.
 pub(super) struct ThisRepository {
-    /// The addresses that can be compared.
     pub(super) addresses: Vec<GitAddress>,
     /// Whether a claim deploys from one of them.
     is_deployed: bool,
 }
 
 impl ThisRepository {
-    /// Returns the addresses of the remotes; those of `flux bootstrap` too where no claim deploys from a remote: this is then
-    /// the clone of a fork or a mirror.
-    pub(super) fn of(remotes: &[String], claims: &[DeployClaim]) -> Self {
+    /// Collects the URLs of the remotes. If nothing is deployed from them, this is a fork or a mirror, and the URL of
+    /// the `flux bootstrap` source counts too.
+    pub(super) fn new(remotes: &[String], claims: &[DeployClaim]) -> Self {
         let addresses = remotes.iter().filter_map(|address| GitAddress::parse(address)).collect();
-        let mut this = Self { addresses, is_deployed: false };
-        if !claims.iter().any(|claim| this.is(&claim.source)) {
-            let made = claims.iter().filter(|claim| claim.source.is_bootstrap());
-            this.addresses.extend(made.flat_map(|claim| claim.source.repositories.clone()));
+        let mut repository = Self { addresses, is_deployed: false };
+        if !claims.iter().any(|claim| repository.is_certain_match(&claim.source)) {
+            let bootstrap_claims = claims.iter().filter(|claim| claim.source.is_bootstrap());
+            repository.addresses.extend(bootstrap_claims.flat_map(|claim| claim.source.repositories.clone()));
         }
-        this.is_deployed = claims.iter().any(|claim| this.is(&claim.source));
-        this
+        repository.is_deployed = claims.iter().any(|claim| repository.is_certain_match(&claim.source));
+        repository
     }
 
-    /// Returns whether a source is this repository for sure.
-    fn is(&self, source: &DeploySource) -> bool {
-        let is_unsaid = source.name.is_empty();
-        let is_made_here = source.is_bootstrap() && source.repositories.is_empty();
-        is_unsaid || is_made_here || source.is_one_of(&self.addresses)
+    fn is_certain_match(&self, source: &DeploySource) -> bool {
+        let is_unspecified = source.name.is_empty();
+        let is_bootstrap_without_url = source.is_bootstrap() && source.repositories.is_empty();
+        is_unspecified || is_bootstrap_without_url || source.is_one_of(&self.addresses)
     }
 
-    /// Returns whether a claim is about this repository; `None` for another one.
-    pub(super) fn belonging(&self, claim: &DeployClaim) -> Option<Belonging> {
-        if self.is(&claim.source) {
-            return Some(Belonging::ThisRepository);
+    /// Matches the source of `claim` against this repository. Returns `None` if it is another repository.
+    pub(super) fn source_match(&self, claim: &DeployClaim) -> Option<SourceMatch> {
+        if self.is_certain_match(&claim.source) {
+            return Some(SourceMatch::Certain);
         }
-        let theirs = &claim.source.repositories;
-        let fits = |same: fn(&GitAddress, &GitAddress) -> bool| {
-            theirs.iter().any(|one| self.addresses.iter().any(|other| same(one, other)))
+        let source_addresses = &claim.source.repositories;
+        let any_pair_matches = |compare: fn(&GitAddress, &GitAddress) -> bool| {
+            source_addresses.iter().any(|address| self.addresses.iter().any(|other| compare(address, other)))
         };
-        let is_whole = RepoPath::parse(claim.path.trim_start_matches('/')).is_ok_and(|path| path.as_str().is_empty());
-        let why = if theirs.is_empty() {
+        let deploys_top_folder =
+            RepoPath::parse(claim.path.trim_start_matches('/')).is_ok_and(|path| path.as_str().is_empty());
+        let reason = if source_addresses.is_empty() {
             "this repository does not say its address"
         } else if self.addresses.is_empty() {
             "there is no remote to compare it with"
-        } else if fits(GitAddress::may_be_same_repository) {
+        } else if any_pair_matches(GitAddress::may_be_same_repository) {
             "a remote has the same path on another host"
-        } else if self.is_deployed || is_whole && !fits(|one, other| one.name() == other.name()) {
+        } else if self.is_deployed
+            || deploys_top_folder && !any_pair_matches(|address, other| address.name() == other.name())
+        {
             return None;
         } else {
             "no remote has its address, but nothing else deploys this repository: it may be a fork or a mirror"
         };
-        Some(Belonging::Assumed(why))
+        Some(SourceMatch::Assumed(reason))
     }
 }

@@ -1,5 +1,6 @@
-//! The documents of a stream that are worth parsing: CRDs and bundles of a whole operator are large, clusters and the
-//! controllers' objects are not. Looks at the text of each document first.
+//! Helpers for reading YAML documents and their fields.
+//!
+//! Documents are filtered by their text before they are parsed, because CRDs and operator bundles are large.
 
 use std::sync::LazyLock;
 
@@ -9,43 +10,43 @@ use serde_json::Value;
 use crate::failure::Failure;
 use crate::model::yaml;
 
-/// What begins a document.
-static BETWEEN: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"(?m)^---(?:\s|$)").expect("the pattern is constant"));
+static DOCUMENT_SEPARATOR: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"(?m)^---(?:\s|$)").expect("the pattern is constant"));
 
-/// The documents that could be read, and the first error of the others, with the line it has in the whole text.
+/// The result of parsing a YAML stream in which some documents may be invalid.
 pub(super) struct ParsedDocuments {
     pub(super) values: Vec<Value>,
-    /// Why a document could not be read.
+    /// The first parse error. Its line number refers to the whole stream.
     pub(super) error: Option<Failure>,
 }
 
-/// Reads the documents of `text` that `is_wanted` by their text; definitions of kinds are never wanted.
-pub(super) fn read(text: &str, is_wanted: impl Fn(&str) -> bool) -> ParsedDocuments {
-    let mut read = ParsedDocuments { values: Vec::new(), error: None };
-    let is_definition = |part: &str| part.lines().any(|line| line.trim_end() == "kind: CustomResourceDefinition");
-    for part in BETWEEN.split(text).filter(|part| is_wanted(part) && !is_definition(part)) {
-        match yaml::documents(part) {
-            Ok(values) => values.into_iter().for_each(|value| flatten(value, &mut read.values)),
+/// Parses the documents whose text passes `is_wanted`. CRDs are always skipped.
+pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> ParsedDocuments {
+    let mut parsed = ParsedDocuments { values: Vec::new(), error: None };
+    let is_crd = |document: &str| document.lines().any(|line| line.trim_end() == "kind: CustomResourceDefinition");
+    for document in DOCUMENT_SEPARATOR.split(text).filter(|document| is_wanted(document) && !is_crd(document)) {
+        match yaml::documents(document) {
+            Ok(values) => values.into_iter().for_each(|value| flatten(value, &mut parsed.values)),
             Err(failure) => {
-                read.error.get_or_insert_with(|| yaml::documents(text).err().unwrap_or(failure));
+                parsed.error.get_or_insert_with(|| yaml::documents(text).err().unwrap_or(failure));
             }
         }
     }
-    read
+    parsed
 }
 
 /// Adds an object, or the items of a list.
-fn flatten(value: Value, into: &mut Vec<Value>) {
+fn flatten(value: Value, objects: &mut Vec<Value>) {
     let is_list = value.get("kind").and_then(Value::as_str).is_some_and(|kind| kind.ends_with("List"));
     match value {
         Value::Object(mut fields) if is_list && fields.get("items").is_some_and(Value::is_array) => {
             if let Some(Value::Array(items)) = fields.remove("items") {
                 for item in items {
-                    flatten(item, into);
+                    flatten(item, objects);
                 }
             }
         }
-        value => into.push(value),
+        value => objects.push(value),
     }
 }
 
@@ -57,6 +58,35 @@ pub(super) fn items(value: &Value) -> &[Value] {
 /// Returns the strings in a list.
 pub(super) fn strings(value: &Value) -> impl Iterator<Item = &str> {
     items(value).iter().filter_map(Value::as_str)
+}
+
+/// Returns a string field, unless it is missing or empty.
+pub(super) fn text_field(value: &Value, name: &str) -> Option<String> {
+    value.get(name).and_then(Value::as_str).filter(|text| !text.is_empty()).map(str::to_owned)
+}
+
+/// Returns the entries of the list `parent[name]`, each with its field path `prefix.name[index]`.
+pub(super) fn indexed_entries<'a>(parent: &'a Value, prefix: &str, name: &str) -> Vec<(String, &'a Value)> {
+    items(&parent[name]).iter().enumerate().map(|(index, entry)| (format!("{prefix}.{name}[{index}]"), entry)).collect()
+}
+
+/// Returns the field path and the folder of each entry in `parent.components`.
+pub(super) fn component_entries(parent: &Value, prefix: &str) -> Vec<(String, String)> {
+    indexed_entries(parent, prefix, "components")
+        .into_iter()
+        .filter_map(|(field, entry)| Some((field, entry.as_str()?.to_owned())))
+        .collect()
+}
+
+/// Returns whether a value is neither null nor empty.
+pub(super) fn is_non_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => false,
+        Value::String(text) => !text.is_empty(),
+        Value::Array(list) => !list.is_empty(),
+        Value::Object(fields) => !fields.is_empty(),
+        Value::Bool(_) | Value::Number(_) => true,
+    }
 }
 
 /// Merges mappings key by key. Any other value of `overlay` replaces that of `base`.
@@ -78,16 +108,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn splits_on_markers_alone() {
-        let read = read("---\na: 1\n---\nb: |\n  ---\n  x\n--- # c\nc: '\n ----'\n--- {d: 1}\n", |_| true);
-        let want = [json!({"a": 1}), json!({"b": "---\nx\n"}), json!({"c": " ----"}), json!({"d": 1})];
-        assert_eq!(read.values, want);
+    fn splits_only_at_document_separators() {
+        let parsed = parse_matching("---\na: 1\n---\nb: |\n  ---\n  x\n--- # c\nc: '\n ----'\n--- {d: 1}\n", |_| true);
+        let expected = [json!({"a": 1}), json!({"b": "---\nx\n"}), json!({"c": " ----"}), json!({"d": 1})];
+        assert_eq!(parsed.values, expected);
     }
 
     #[test]
-    fn a_broken_document_hides_no_other_and_keeps_its_line() {
-        let read = read("a: 1\n---\nb: [\n---\nkind: List\nitems: [{c: 1}, {c: 2}]\n", |_| true);
-        assert_eq!(read.values.len(), 3);
-        assert!(read.error.unwrap().fact.contains("line "), "a line");
+    fn invalid_document_is_reported_and_the_others_are_parsed() {
+        let parsed = parse_matching("a: 1\n---\nb: [\n---\nkind: List\nitems: [{c: 1}, {c: 2}]\n", |_| true);
+        assert_eq!(parsed.values.len(), 3);
+        assert!(parsed.error.unwrap().fact.contains("line "), "a line");
     }
 }

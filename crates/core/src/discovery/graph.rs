@@ -1,21 +1,22 @@
-//! Who includes whom: from a manifest upward through `resources`, `components` and `bases`, and what on the way down keeps a
-//! kustomization from being built. What cannot be read includes whatever it seems to name: a base is no root because its
-//! overlay is broken.
+//! The graph of which kustomizations include which files and folders, through `resources`, `components` and `bases`.
+//!
+//! A kustomization that cannot be parsed is assumed to include every path in its text. Otherwise the base of a broken
+//! overlay would look like a top-level kustomization.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use super::kustomization::{Kustomization, ambiguous, circle};
+use super::kustomization::{Kustomization, include_cycle_error, multiple_files_error};
 use super::scan::{TextFile, TreeScan};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
 
-/// The deepest chain of kustomizations followed.
-const DEPTH_MAX: usize = 200;
+/// Limits the nesting of kustomizations.
+const MAX_DEPTH: usize = 200;
 
 /// The kustomization of a folder.
 #[derive(Default)]
 pub(super) struct FolderKustomization {
-    /// Its files; more than one is an error.
+    /// The kustomization files in the folder. More than one is an error.
     pub(super) files: Vec<RepoPath>,
     pub(super) is_component: bool,
     /// Whether it can modify the objects that it includes.
@@ -32,56 +33,64 @@ pub(super) struct IncludeGraph {
     parents: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
     /// The files that kustomizations use as patches.
     patches: BTreeSet<RepoPath>,
-    /// Manifests and folders of kustomizations that cannot be read, and why.
+    /// The error for each unreadable cluster manifest (by file) and kustomization (by folder).
     pub(super) broken: BTreeMap<RepoPath, Failure>,
 }
 
 impl IncludeGraph {
-    pub(super) fn of(scan: &TreeScan<'_>) -> anyhow::Result<Self> {
+    pub(super) fn build(scan: &TreeScan<'_>) -> anyhow::Result<Self> {
         let mut graph = Self::default();
-        for blob in &scan.kustomizations {
-            graph.add(scan, blob)?;
+        for file in &scan.kustomizations {
+            graph.add(scan, file)?;
         }
-        for (path, failure) in &scan.lost_links {
+        for (path, failure) in &scan.invalid_links {
             graph.nodes.entry(path.parent()).or_default().files.push(path.clone());
             graph.broken.insert(path.parent(), failure.clone());
         }
-        let several = graph.nodes.iter().filter(|(_, node)| node.files.len() > 1);
-        let several: Vec<_> = several.map(|(folder, node)| (folder.clone(), ambiguous(folder, &node.files))).collect();
-        graph.broken.extend(several);
-        let clusters = scan.clusters.iter();
-        graph.broken.extend(clusters.filter_map(|(path, why)| Some((path.clone(), unreadable(path, why.clone()?)))));
+        for (folder, node) in &graph.nodes {
+            if node.files.len() > 1 {
+                graph.broken.insert(folder.clone(), multiple_files_error(folder, &node.files));
+            }
+        }
+        for (path, error) in &scan.clusters {
+            if let Some(error) = error {
+                graph.broken.insert(path.clone(), unreadable_file_error(path, error.clone()));
+            }
+        }
         Ok(graph)
     }
 
-    fn add(&mut self, scan: &TreeScan<'_>, blob: &TextFile) -> anyhow::Result<()> {
-        let folder = blob.path.parent();
-        let read = blob.fault.clone().map_or_else(|| Kustomization::read(&blob.text), Err);
-        let entries: Vec<String> = match &read {
+    fn add(&mut self, scan: &TreeScan<'_>, file: &TextFile) -> anyhow::Result<()> {
+        let folder = file.path.parent();
+        let parsed = match &file.encoding_error {
+            Some(error) => Err(error.clone()),
+            None => Kustomization::read(&file.text),
+        };
+        let entries: Vec<String> = match &parsed {
             Ok(kustomization) => kustomization.includes().map(str::to_owned).collect(),
-            Err(_) => words(&blob.text).map(str::to_owned).collect(),
+            Err(_) => possible_paths(&file.text).map(str::to_owned).collect(),
         };
         let mut includes = Vec::new();
         for entry in entries {
             let Ok(target) = folder.join(&entry) else { continue };
-            includes.push(scan.real(target)?);
+            includes.push(scan.resolve_links(target)?);
         }
         for target in &includes {
             self.parents.entry(target.clone()).or_default().insert(folder.clone());
         }
         let node = self.nodes.entry(folder.clone()).or_default();
-        node.files.push(blob.path.clone());
+        node.files.push(file.path.clone());
         node.includes.extend(includes);
-        match read {
+        match parsed {
             Ok(kustomization) => {
                 node.is_component = kustomization.is_component();
                 node.has_transformers = kustomization.has_transformers();
                 for patch in kustomization.patch_paths().flat_map(|path| folder.join(path)) {
-                    self.patches.insert(scan.real(patch)?);
+                    self.patches.insert(scan.resolve_links(patch)?);
                 }
             }
             Err(failure) => {
-                self.broken.insert(folder, unreadable(&blob.path, failure));
+                self.broken.insert(folder, unreadable_file_error(&file.path, failure));
             }
         }
         Ok(())
@@ -98,50 +107,55 @@ impl IncludeGraph {
     }
 
     /// Returns the folders whose kustomizations include a file or folder, directly or through others.
-    pub(super) fn above(&self, path: &RepoPath) -> BTreeSet<RepoPath> {
-        let mut above = BTreeSet::new();
-        let mut todo = VecDeque::from([path]);
-        while let Some(included) = todo.pop_front() {
+    pub(super) fn includers(&self, path: &RepoPath) -> BTreeSet<RepoPath> {
+        let mut includers = BTreeSet::new();
+        let mut pending = VecDeque::from([path]);
+        while let Some(included) = pending.pop_front() {
             for parent in self.parents.get(included).into_iter().flatten() {
-                if above.insert(parent.clone()) {
-                    todo.push_back(parent);
+                if includers.insert(parent.clone()) {
+                    pending.push_back(parent);
                 }
             }
         }
-        above
+        includers
     }
 
-    /// Returns what keeps a kustomization from being built: it or something that it includes cannot be read, or includes itself.
-    pub(super) fn obstacle(&self, folder: &RepoPath) -> Option<Failure> {
-        self.obstacle_below(folder, &mut Vec::new(), &mut BTreeSet::new())
+    /// Returns why a kustomization cannot be built: an unreadable file or an include cycle.
+    pub(super) fn find_build_error(&self, folder: &RepoPath) -> Option<Failure> {
+        self.find_error_below(folder, &mut Vec::new(), &mut BTreeSet::new())
     }
 
-    /// Returns the first obstacle at a path or below it; `way` leads there.
-    fn obstacle_below(&self, at: &RepoPath, way: &mut Vec<RepoPath>, done: &mut BTreeSet<RepoPath>) -> Option<Failure> {
-        if let Some(failure) = self.broken.get(at) {
+    /// Searches depth-first from `path`. `ancestors` is the chain of kustomizations that leads to it.
+    fn find_error_below(
+        &self,
+        path: &RepoPath,
+        ancestors: &mut Vec<RepoPath>,
+        visited: &mut BTreeSet<RepoPath>,
+    ) -> Option<Failure> {
+        if let Some(failure) = self.broken.get(path) {
             return Some(failure.clone());
         }
-        if way.contains(at) {
-            return Some(circle(way, at));
+        if ancestors.contains(path) {
+            return Some(include_cycle_error(ancestors, path));
         }
-        if way.len() > DEPTH_MAX || !done.insert(at.clone()) {
+        if ancestors.len() > MAX_DEPTH || !visited.insert(path.clone()) {
             return None;
         }
-        way.push(at.clone());
-        let mut includes = self.nodes.get(at).into_iter().flat_map(|node| &node.includes);
-        let found = includes.find_map(|included| self.obstacle_below(included, way, done));
-        way.pop();
+        ancestors.push(path.clone());
+        let mut includes = self.nodes.get(path).into_iter().flat_map(|node| &node.includes);
+        let found = includes.find_map(|included| self.find_error_below(included, ancestors, visited));
+        ancestors.pop();
         found
     }
 }
 
-/// Returns what could be paths in a file that is no YAML.
-fn words(text: &str) -> impl Iterator<Item = &str> {
+/// Splits invalid YAML into words that could be paths.
+fn possible_paths(text: &str) -> impl Iterator<Item = &str> {
     text.split(|c: char| c.is_whitespace() || "\"'[]{},".contains(c)).filter(|word| !word.is_empty() && *word != "-")
 }
 
-/// Names a file that cannot be read.
-fn unreadable(file: &RepoPath, failure: Failure) -> Failure {
+/// Adds the file name to an error and keeps its hint.
+fn unreadable_file_error(file: &RepoPath, failure: Failure) -> Failure {
     let hint = failure.hint;
     Failure { hint, ..refused(format!("`{file}` cannot be read: {}", failure.fact)) }
 }

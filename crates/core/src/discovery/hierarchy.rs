@@ -1,5 +1,8 @@
-//! Follows Flux Kustomizations and Argo CD Applications from each entry point down to the objects that they apply.
-//! An object that two sites include yields two claims, each with the patches and variables of its site.
+//! Follows nested Flux Kustomizations and Argo CD Applications ("owners"), as in the app-of-apps pattern.
+//!
+//! The walk starts at each entry point: a file or kustomization that nothing else in the repository applies. Each owner
+//! yields a [`DeployClaim`]. An owner that two sites (Kubernetes clusters) include yields two claims, each with the
+//! patches and variables of its site.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,10 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::application_set::generate_applications;
 use super::config_objects::{ConfigObjects, common_depth};
 use super::deploy_source::{DeploySource, ThisRepository};
+use super::deployment::{DeployClaim, Deployment};
 use super::graph::IncludeGraph;
-use super::owners::{DeployClaim, Deployment, Owners, read_claims};
+use super::owners::{Owners, read_claims};
 use super::rendering::{BuildInput, ResourceIndex, SourceFiles};
-use super::scan::{TreeScan, names_owner};
+use super::scan::{TreeScan, mentions_controller};
 use super::site::Site;
 use super::{Controller, argo, variables};
 use crate::kustomize::Cache;
@@ -26,7 +30,7 @@ const MAX_VARIANTS: usize = 1000;
 /// An object with the file that defines it.
 pub(super) type FileObject = (RepoPath, Object);
 
-/// The controllers' objects as the files have them.
+/// The Flux and Argo CD objects as written in the files, before patches and variables are applied.
 pub(super) struct WrittenOwners<'a> {
     pub(super) objects: &'a BTreeMap<RepoPath, Vec<Object>>,
     /// The `GitRepository` and `AppProject` objects.
@@ -35,7 +39,7 @@ pub(super) struct WrittenOwners<'a> {
     pub(super) repository: &'a ThisRepository,
 }
 
-/// Everything that one entry point leads to.
+/// The state of the walk from one entry point.
 #[derive(Default)]
 struct Traversal {
     entry_point: RepoPath,
@@ -68,7 +72,7 @@ pub(super) fn applied_claims(
     let candidates: Vec<RepoPath> = index.top_level_resources().cloned().collect();
     let mut walker = Walker { scan, graph, written, index, config: ConfigObjects::new(scan), cache: Cache::default() };
 
-    // Files that only a cycle of kustomizations includes are below no top-level resource.
+    // Also start from files inside an include cycle, which no top-level resource reaches.
     let remaining = written.objects.keys().filter(|file| !graph.is_patch(file));
     let mut traversals = Vec::new();
     let mut visited = BTreeSet::new();
@@ -80,7 +84,7 @@ pub(super) fn applied_claims(
         }
     }
 
-    // A candidate that a later one applies is no entry point.
+    // Drop the candidates that a later candidate applies: they are not entry points.
     let mut claims = Vec::new();
     let mut applied = BTreeSet::new();
     for traversal in traversals.into_iter().rev() {
@@ -97,6 +101,7 @@ pub(super) fn applied_claims(
 }
 
 impl Walker<'_> {
+    /// Collects the claims of all owners that are reachable from `entry_point`.
     fn traverse(&mut self, entry_point: &RepoPath) -> anyhow::Result<Traversal> {
         let site = Site { entry_point: entry_point.clone(), remote: None };
         let mut traversal = Traversal { entry_point: entry_point.clone(), ..Traversal::default() };
@@ -137,7 +142,7 @@ impl Walker<'_> {
             return Ok(());
         }
         let input = self.index.deployment_input(&deployment);
-        if input.files.is_empty() || deployment.is_doubtful_beside(self.written.owners, self.graph) {
+        if input.files.is_empty() || deployment.is_uncertain_duplicate(self.written.owners, self.graph) {
             return Ok(());
         }
 
@@ -167,7 +172,7 @@ impl Walker<'_> {
         Deployment::locate(self.scan.files, claim.clone(), self.written.repository)
     }
 
-    /// Returns the controllers' objects in an input.
+    /// Returns the Flux and Argo CD objects in `input`. Runs a build only if it could change them.
     fn render(&self, input: &BuildInput) -> anyhow::Result<Vec<FileObject>> {
         let written = self.written.objects;
         if !self.index.needs_build(input) {
@@ -188,13 +193,13 @@ impl Walker<'_> {
         traversal: &mut Traversal,
     ) -> anyhow::Result<Vec<DeployClaim>> {
         let (file, object) = &source;
-        if DeploySource::is_told_by(object) {
+        if DeploySource::is_git_repository(object) {
             traversal.git_repositories.push(source);
             return Ok(Vec::new());
         }
 
         let mut claims = read_claims(object, file, self.written.settings);
-        if argo::is_set(&object.value) {
+        if argo::is_application_set(&object.value) {
             for application in generate_applications(object, self.scan)? {
                 claims.extend(read_claims(&application, file, self.written.settings));
             }
@@ -212,10 +217,10 @@ impl Walker<'_> {
     }
 }
 
-/// Returns whether an object decides what a site deploys.
+/// Returns whether `object` is one of the Flux or Argo CD kinds that the walk follows.
 pub(super) fn is_followed(object: &Object) -> bool {
     ["Kustomization", "GitRepository", "Application", "ApplicationSet"].contains(&object.id.kind.as_str())
-        && names_owner(object.id.api_version().as_bytes())
+        && mentions_controller(object.id.api_version().as_bytes())
 }
 
 /// Returns the revision of the `GitRepository` that a claim names. The one nearest to its site wins.

@@ -1,5 +1,7 @@
-//! The incidents that stand in a tree: `<root>/recovery/<incident>/[<cluster>/]incident.yaml`.
-//! Finds them by name and marker alone; what they say is parsed by the model. Must never miss one whose overlay stands.
+//! Finds the incident records in a repository: `<root>/recovery/<incident>/[<cluster>/]incident.yaml`.
+//!
+//! Each record is next to the overlay (Kustomize component) that leeward generated for the incident. An overlay whose
+//! record is missing is reported too, because it may still be in effect.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -13,63 +15,68 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 
-/// The file that leeward writes and reads.
-const NAME: &str = "incident.yaml";
-/// The folder of all overlays of a root.
-const FOLDER: &str = "recovery";
-/// What tells ours, of whatever version, from any other file of that name.
-const MARKER: &[u8] = b"leeward/v";
-/// The file of an overlay by which a root includes it.
-const OVERLAY: &str = "kustomization.yaml";
-/// What tells ours from any other file of that name.
-const RENDERED: &[u8] = b"# Rendered by leeward:";
+const INCIDENT_FILE: &str = "incident.yaml";
+/// The subfolder of a root that contains its overlays.
+const RECOVERY_FOLDER: &str = "recovery";
+/// Identifies leeward's `incident.yaml`, in any format version.
+const INCIDENT_MARKER: &[u8] = b"leeward/v";
+const OVERLAY_FILE: &str = "kustomization.yaml";
+/// Identifies a kustomization that leeward generated.
+const OVERLAY_MARKER: &[u8] = b"# Rendered by leeward:";
 
+/// An `incident.yaml` that has not been parsed yet.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct IncidentFile {
     pub path: RepoPath,
     /// The folder of the root it belongs to.
     pub root: RepoPath,
-    /// Its bytes; none where it is missing beside its overlay.
+    /// The content. Empty if only the overlay exists.
     pub bytes: Arc<[u8]>,
 }
 
 impl IncidentFile {
-    /// Reads it.
+    /// Parses the file.
     ///
     /// # Errors
-    /// Refuses one that is missing or empty, is no text, or says what no incident says.
+    /// Fails if the file is missing, empty, not text, or not a valid incident.
+    // RENAME: parse
     pub fn read(&self) -> Result<Incident, Failure> {
         if self.bytes.iter().all(u8::is_ascii_whitespace) {
             return Err(refused("it is missing or empty, but its overlay is still there"));
         }
-        let text = encoding::text(&self.bytes).map_err(|why| refused(format!("it is {why}")))?;
+        let text = encoding::text(&self.bytes).map_err(|reason| refused(format!("it is {reason}")))?;
         Incident::parse(&text)
     }
 }
 
-/// Returns the incidents of a tree, by folder; reads only files of that name, and the overlays that lack one.
+/// Returns the incident records among `paths`, sorted by folder.
 ///
 /// # Errors
 /// Fails when such a file cannot be read.
+// RENAME: find_incident_files
 pub fn incidents(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<IncidentFile>> {
-    let is_file = |(_, entry): &&(String, Entry)| matches!(entry, Entry::File { .. });
-    let files_of = paths.iter().filter(is_file).filter_map(|(path, _)| Some((folder_of(path)?, path.as_str())));
     let mut overlays: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
-    for (folder, path) in files_of {
-        overlays.entry(folder).or_default().insert(path);
+    for (path, entry) in paths {
+        if matches!(entry, Entry::File { .. })
+            && let Some(folder) = overlay_folder(path)
+        {
+            overlays.entry(folder).or_default().insert(path);
+        }
     }
     let mut found = Vec::new();
-    for (folder, held) in overlays {
+    for (folder, overlay_files) in overlays {
         let read = |name: &str| {
-            let path = held.iter().find(|path| path.ends_with(name));
+            let path = overlay_files.iter().find(|path| path.ends_with(name));
             path.map_or_else(|| Ok(Arc::from([])), |path| files.read(path)).context("failed to read an incident")
         };
-        let has = |bytes: &[u8], mark: &[u8]| memmem::find(encoding::likely_text(bytes).as_bytes(), mark).is_some();
-        let bytes = read(NAME)?;
-        let path = RepoPath::parse(&format!("{folder}/{NAME}"));
-        let root = root_of(folder).map(RepoPath::parse);
+        let contains =
+            |bytes: &[u8], marker: &[u8]| memmem::find(encoding::likely_text(bytes).as_bytes(), marker).is_some();
+
+        let bytes = read(INCIDENT_FILE)?;
+        let path = RepoPath::parse(&format!("{folder}/{INCIDENT_FILE}"));
+        let root = root_folder(folder).map(RepoPath::parse);
         if let (Ok(path), Some(Ok(root))) = (path, root)
-            && (has(&bytes, MARKER) || has(&read(OVERLAY)?, RENDERED))
+            && (contains(&bytes, INCIDENT_MARKER) || contains(&read(OVERLAY_FILE)?, OVERLAY_MARKER))
         {
             found.push(IncidentFile { path, root, bytes });
         }
@@ -77,17 +84,18 @@ pub fn incidents(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result
     Ok(found)
 }
 
-/// Returns the folder of the overlay that a file belongs to, if that is one by which incidents are found.
-fn folder_of(path: &str) -> Option<&str> {
+/// Returns the folder of `path` if the file may be the record or the kustomization of an overlay.
+fn overlay_folder(path: &str) -> Option<&str> {
     let (folder, name) = path.rsplit_once('/')?;
-    (matches!(name, NAME | OVERLAY) && root_of(folder).is_some()).then_some(folder)
+    (matches!(name, INCIDENT_FILE | OVERLAY_FILE) && root_folder(folder).is_some()).then_some(folder)
 }
 
-/// Returns the folder of the root that an overlay's folder belongs to.
-fn root_of(folder: &str) -> Option<&str> {
-    let (above, _) = folder.rsplit_once('/')?;
-    [Some(above), above.rsplit_once('/').map(|(above, _)| above)].into_iter().flatten().find_map(|folder| {
-        let root = folder.strip_suffix(FOLDER)?;
+/// Returns `<root>` for `<root>/recovery/<incident>` or `<root>/recovery/<incident>/<cluster>`.
+fn root_folder(folder: &str) -> Option<&str> {
+    let (parent, _) = folder.rsplit_once('/')?;
+    let grandparent = parent.rsplit_once('/').map(|(grandparent, _)| grandparent);
+    std::iter::once(parent).chain(grandparent).find_map(|folder| {
+        let root = folder.strip_suffix(RECOVERY_FOLDER)?;
         if root.is_empty() { Some(root) } else { root.strip_suffix('/') }
     })
 }
@@ -97,13 +105,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_root_is_what_holds_the_recovery_folder() {
-        assert_eq!(root_of("a/b/recovery/minio-a-1122"), Some("a/b"));
-        assert_eq!(root_of("a/recovery/minio-a-1122/pxc"), Some("a"));
-        assert_eq!(root_of("recovery/minio-a-1122"), Some(""));
-        assert_eq!(root_of("docs"), None);
-        assert_eq!(root_of("a/norecovery/x"), None);
-        assert_eq!(folder_of("a/recovery/x/incident.yaml"), Some("a/recovery/x"));
-        assert_eq!(folder_of("a/recovery/x/no-incident.yaml"), None);
+    fn root_is_the_parent_of_the_recovery_folder() {
+        assert_eq!(root_folder("a/b/recovery/minio-a-1122"), Some("a/b"));
+        assert_eq!(root_folder("a/recovery/minio-a-1122/pxc"), Some("a"));
+        assert_eq!(root_folder("recovery/minio-a-1122"), Some(""));
+        assert_eq!(root_folder("docs"), None);
+        assert_eq!(root_folder("a/norecovery/x"), None);
+        assert_eq!(overlay_folder("a/recovery/x/incident.yaml"), Some("a/recovery/x"));
+        assert_eq!(overlay_folder("a/recovery/x/no-incident.yaml"), None);
     }
 }

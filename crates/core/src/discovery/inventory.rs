@@ -1,4 +1,5 @@
-//! The inventory: how often each root is installed, and which clusters no root builds.
+//! An overview of the whole repository: the sites (Kubernetes clusters) that each root folder is deployed to, and the
+//! database clusters that are not part of any root.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +14,9 @@ use crate::model::revision::Revision;
 pub struct Installation {
     pub site: Site,
     pub owner: Owner,
-    /// The revision that the owner follows, if Git says so.
+    /// The branch, tag or commit that the owner deploys, if known.
     pub revision: Option<Revision>,
-    /// Whether it stands for any number of destinations that an `ApplicationSet` generates.
+    /// Whether the destination is an unresolved `ApplicationSet` template, which can mean any number of sites.
     pub is_template: bool,
     /// Whether an `ApplicationSet` generates the owner.
     pub is_generated: bool,
@@ -25,6 +26,7 @@ pub struct Installation {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Inventory {
     /// Every root that has a cluster.
+    // RENAME: discovery
     pub survey: Survey,
     /// Further kustomizations that have a cluster. No known owner deploys them, but something else may.
     pub unowned: Vec<Root>,
@@ -41,19 +43,19 @@ impl Inventory {
 }
 
 impl SurveyedTree<'_> {
-    /// Takes the inventory. `selected` may contain roots that only the user knows to be deployed.
+    /// Builds the inventory. `selected` adds roots that the user named and discovery may not have found.
     ///
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn inventory(&self, selected: &[Root]) -> anyhow::Result<Inventory> {
-        let survey = self.survey()?;
-        let unowned = self.unowned_roots(&survey)?;
-        let roots: Vec<&Root> = survey.roots.iter().chain(&unowned).chain(selected).collect();
+        let discovery = self.survey()?;
+        let unowned = self.unowned_roots(&discovery)?;
+        let roots: Vec<&Root> = discovery.roots.iter().chain(&unowned).chain(selected).collect();
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
 
         let mut installations: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for deployment in self.owners.all_deployments() {
-            let mut deployed = BTreeSet::from_iter(self.built_by(deployment, &paths));
+            let mut deployed = BTreeSet::from_iter(self.kustomizations_built_by(deployment, &paths));
             deployed.extend(paths.get(&deployment.folder).cloned());
 
             let claim = &deployment.claim;
@@ -71,24 +73,24 @@ impl SurveyedTree<'_> {
         }
 
         let unmanaged = self.unmanaged_clusters(&roots)?;
-        Ok(Inventory { survey, unowned, unmanaged, installations })
+        Ok(Inventory { survey: discovery, unowned, unmanaged, installations })
     }
 
-    /// Returns the kustomizations outside the survey that have a cluster, if nothing includes them or an
+    /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them or an
     /// `ApplicationSet` deploys them.
-    pub fn unowned_roots(&self, survey: &Survey) -> anyhow::Result<Vec<Root>> {
+    pub fn unowned_roots(&self, discovery: &Survey) -> anyhow::Result<Vec<Root>> {
         let deployed: BTreeSet<&RepoPath> =
             self.owners.all_deployments().map(|deployment| &deployment.folder).collect();
         let mut folders: BTreeSet<RepoPath> =
-            self.scan.clusters.iter().flat_map(|(file, _)| self.graph.above(file)).collect();
-        for root in &survey.roots {
+            self.scan.clusters.iter().flat_map(|(file, _)| self.graph.includers(file)).collect();
+        for root in &discovery.roots {
             folders.remove(&root.path);
         }
 
         folders
             .iter()
             .filter(|folder| !self.graph.is_included(folder) || deployed.contains(folder))
-            .filter(|folder| !self.graph.nodes[*folder].is_component && self.graph.obstacle(folder).is_none())
+            .filter(|folder| !self.graph.nodes[*folder].is_component && self.graph.find_build_error(folder).is_none())
             .map(|folder| self.named_root(folder))
             .collect()
     }

@@ -1,4 +1,4 @@
-//! A kustomization file: which one a folder has, and its fields as Kustomize finds them (names in any case).
+//! Finds and parses the kustomization file of a folder. As in Kustomize, field names are case-insensitive.
 
 use anyhow::Context as _;
 use serde_json::{Map, Value};
@@ -25,7 +25,7 @@ impl Kustomization {
     /// Parses the bytes of `file`.
     ///
     /// # Errors
-    /// Refuses what is not a YAML mapping, naming file and line.
+    /// Fails if the content is not a YAML mapping. The error names the file and line.
     pub fn parse(file: &RepoPath, bytes: &[u8]) -> anyhow::Result<Self> {
         let text = encoding::text(bytes).map_err(refused);
         text.and_then(|text| Self::read(&text)).with_context(|| format!("failed to read kustomization `{file}`"))
@@ -39,7 +39,7 @@ impl Kustomization {
         }
     }
 
-    /// Returns a field by its name in any case.
+    /// Looks up a field, ignoring case.
     pub fn field(&self, name: &str) -> Option<&Value> {
         self.fields.iter().find(|(key, _)| key.eq_ignore_ascii_case(name)).map(|(_, value)| value)
     }
@@ -48,7 +48,7 @@ impl Kustomization {
         self.field("kind").and_then(Value::as_str) == Some("Component")
     }
 
-    /// Returns whether it does more than include resources.
+    /// Returns whether the kustomization does more than include resources.
     pub(super) fn has_transformers(&self) -> bool {
         self.fields.keys().any(|key| !["apiVersion", "kind", "metadata", "resources", "bases"].contains(&key.as_str()))
     }
@@ -69,7 +69,8 @@ impl Kustomization {
 /// Returns the kustomization file of a folder.
 ///
 /// # Errors
-/// Refuses two of them; fails when the tree cannot be read.
+/// Fails if the folder has several kustomization files or cannot be read.
+// RENAME: find_in_folder
 pub fn in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<RepoPath>> {
     let mut found = Vec::new();
     for name in NAMES {
@@ -79,13 +80,13 @@ pub fn in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<
         }
     }
     if found.len() > 1 {
-        return Err(ambiguous(folder, &found).into());
+        return Err(multiple_files_error(folder, &found).into());
     }
     Ok(found.pop())
 }
 
-/// The refusal of a folder with several kustomization files.
-pub(super) fn ambiguous(folder: &RepoPath, found: &[RepoPath]) -> Failure {
+/// Returns the error for a folder with several kustomization files.
+pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Failure {
     let mut found = found.to_vec();
     found.sort_by_key(|file| NAMES.iter().position(|name| *name == file.name()));
     let names: Vec<String> = found.iter().map(|file| format!("`{}`", file.name())).collect();
@@ -93,9 +94,9 @@ pub(super) fn ambiguous(folder: &RepoPath, found: &[RepoPath]) -> Failure {
     refused(format!("folder `{folder}` holds more than one kustomization: {}", names.join(", "))).hint(hint)
 }
 
-/// The refusal of a kustomization that includes itself, by way of others.
-pub(super) fn circle(way: &[RepoPath], folder: &RepoPath) -> Failure {
-    let from = way.iter().position(|known| known == folder).unwrap_or_default();
-    let names: Vec<String> = way[from..].iter().chain([folder]).map(|folder| format!("`{folder}`")).collect();
+/// Returns the error for an include cycle. `ancestors` is the chain of kustomizations that leads back to `folder`.
+pub(super) fn include_cycle_error(ancestors: &[RepoPath], folder: &RepoPath) -> Failure {
+    let start = ancestors.iter().position(|ancestor| ancestor == folder).unwrap_or_default();
+    let names: Vec<String> = ancestors[start..].iter().chain([folder]).map(|folder| format!("`{folder}`")).collect();
     refused(format!("kustomizations include each other: {}", names.join(" → ")))
 }

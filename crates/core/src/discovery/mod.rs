@@ -1,11 +1,12 @@
-//! The survey: a tree of files → the roots that reach a cluster, who deploys them, the incidents that stand in Git.
+//! Finds the database clusters in a Git tree and works out how they are deployed.
 //!
-//! Clusters are found from blobs that name the kind and followed upward through `resources`, `components` and `bases`
-//! (`graph`); Flux Kustomizations and Argo CD Applications of the same tree say which of those kustomizations are
-//! deployed, and whether they mean this repository (`flux`, `argo` → `deploy_source` → `owners`); `roots` puts both together. [`closure()`] is the way back down: every file
-//! a build of a root reads. Must never guess a path that a controller makes up at run time.
+//! - A *root* is a folder that is deployed as a unit: a kustomization, or a folder of plain manifests.
+//! - An *owner* is the Flux Kustomization or Argo CD Application that deploys a root.
+//! - A *site* is the Kubernetes cluster that a root is deployed to.
 //!
-//! `hierarchy` renders the controllers' objects for each site. `unmanaged` and `helm` find the clusters outside all roots.
+//! `scan` finds the cluster manifests, `graph` the kustomizations that include them, and `owners` the folders that are
+//! deployed. `root_selection` combines the three. A path that a controller generates at run time is never guessed.
+//! `unmanaged` and `helm` find the clusters outside all roots.
 
 use memchr::memmem;
 
@@ -15,10 +16,11 @@ use crate::model::path::RepoPath;
 
 mod application_set;
 pub(crate) mod argo;
-mod closure;
+mod build_inputs;
 mod config_objects;
 mod created;
 mod deploy_source;
+mod deployment;
 mod documents;
 mod flux;
 mod graph;
@@ -29,16 +31,17 @@ mod inventory;
 pub mod kustomization;
 mod manifest_file;
 mod owners;
-mod patch;
 mod plain;
 mod rendering;
 mod resolve;
 mod root;
-mod roots;
+mod root_selection;
 mod scan;
 mod secret;
 mod site;
 mod source_ignore;
+mod transform_effect;
+mod tree;
 mod unmanaged;
 mod variables;
 
@@ -46,32 +49,34 @@ mod variables;
 mod tests;
 
 pub use argo::sources as argo_sources;
-pub use closure::closure;
+pub use build_inputs::closure;
 pub use created::CreatedKustomization;
 pub use incident::{IncidentFile, incidents};
 pub use inventory::{Installation, Inventory};
 pub use resolve::{PathKind, Resolved, read, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
-pub use roots::SurveyedTree;
 pub use secret::{Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree};
 pub use site::Site;
+pub use tree::SurveyedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 
-/// What a tree holds for leeward.
+/// The roots and incidents found in a tree.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: Discovery
 pub struct Survey {
-    /// The roots that can reach a cluster, sorted by path.
+    /// The roots that contain a cluster, sorted by path.
     pub roots: Vec<Root>,
-    /// What the approver has to know about how they were found.
+    /// Assumptions and warnings for the reviewer of a change.
     pub findings: Vec<Finding>,
-    /// The incidents whose overlays stand in the tree.
+    /// The incidents recorded in the tree.
     pub incidents: Vec<IncidentFile>,
 }
 
-/// Returns whether a manifest in a tree has a text in it.
+/// Returns whether any YAML or JSON file contains `text`.
 ///
 /// # Errors
 /// Fails when a file cannot be read.
+// RENAME: any_manifest_contains
 pub fn mentions(files: &dyn Files, paths: &[(String, Entry)], text: &str) -> anyhow::Result<bool> {
     let finder = memmem::Finder::new(text);
     for (path, _) in paths.iter().filter(|(path, entry)| matches!(entry, Entry::File { .. }) && scan::is_yaml(path)) {
@@ -82,26 +87,29 @@ pub fn mentions(files: &dyn Files, paths: &[(String, Entry)], text: &str) -> any
     Ok(false)
 }
 
-/// Surveys a tree; `paths` lists every file, link and submodule in it, `remotes` the addresses of its repository.
+/// Finds the roots and incidents of a tree. `paths` lists its files, links and submodules, and `remotes` its Git URLs.
 ///
 /// # Errors
 /// Fails when a file cannot be read.
+// RENAME: discover
 pub fn survey(files: &dyn Files, paths: &[(String, Entry)], remotes: &[String]) -> anyhow::Result<Survey> {
     SurveyedTree::read(files, paths, remotes)?.survey()
 }
 
-/// Returns every root of a tree that a controller's object names or that reaches a cluster, sorted by path.
+/// Returns every root that a controller deploys or that contains a cluster, sorted by path.
 ///
 /// # Errors
 /// Fails when a file cannot be read.
+// RENAME: find_deployed_roots
 pub fn deployed(files: &dyn Files, paths: &[(String, Entry)], remotes: &[String]) -> anyhow::Result<Vec<Root>> {
     SurveyedTree::read(files, paths, remotes)?.deployed()
 }
 
-/// Returns the root at a path that a person or an incident names, with those who deploy it.
+/// Returns the root at `path`, with its owners.
 ///
 /// # Errors
-/// Refuses a path that is not a folder, a folder with two kustomization files, and one without a kustomization or cluster.
+/// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
+// RENAME: find_root_at
 pub fn named_root(
     files: &dyn Files,
     paths: &[(String, Entry)],

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeSet;
 
+use super::deployment::{Deployment, ManifestScope};
 use super::graph::IncludeGraph;
 use super::kustomization::NAMES;
 use super::manifest_file::{Content, ManifestFile};
-use super::owners::{Deployment, ManifestScope};
 use super::scan::TreeScan;
 use super::source_ignore::{Patterns, SourceIgnore, is_ignored_by_default};
 use super::{Root, argo};
@@ -22,13 +22,15 @@ pub(super) fn applies(deployment: &Deployment, file: &RepoPath, graph: &IncludeG
     let is_reached = match deployment.claim.scope {
         ManifestScope::FolderOnly => file.parent() == *folder,
         ManifestScope::Recursive => file.is_in(folder),
-        ManifestScope::FluxGenerated => file.is_in(folder) && topmost(&file.parent(), folder, graph).is_none(),
+        ManifestScope::FluxGenerated => {
+            file.is_in(folder) && outermost_kustomization(&file.parent(), folder, graph).is_none()
+        }
     };
     is_reached && has_manifest_name(file, Some(deployment.claim.scope))
 }
 
-/// Returns the topmost folder with a kustomization between `top` and a folder below it, which may be the one.
-pub(super) fn topmost(folder: &RepoPath, top: &RepoPath, graph: &IncludeGraph) -> Option<RepoPath> {
+/// Returns the outermost folder with a kustomization on the path from `top` (exclusive) to `folder` (inclusive).
+pub(super) fn outermost_kustomization(folder: &RepoPath, top: &RepoPath, graph: &IncludeGraph) -> Option<RepoPath> {
     let mut folder = folder.clone();
     let mut found = None;
     while folder != *top && !folder.as_str().is_empty() {
@@ -162,6 +164,7 @@ impl FolderLister<'_> {
         Ok(listing)
     }
 
+    /// Adds one file, link or submodule to `listing`, or records why it makes the listing ambiguous.
     fn add_entry(
         &self,
         path: RepoPath,
@@ -169,8 +172,9 @@ impl FolderLister<'_> {
         rules: &FolderRules<'_>,
         listing: &mut Listing,
     ) -> anyhow::Result<()> {
+        // Flux builds a subfolder that has a kustomization instead of listing its files.
         if !rules.is_argo()
-            && let Some(subfolder) = topmost(&path.parent(), rules.folder, self.graph)
+            && let Some(subfolder) = outermost_kustomization(&path.parent(), rules.folder, self.graph)
         {
             if path.parent() == subfolder && NAMES.contains(&path.name()) && !is_ignored_by_default(&path) {
                 self.add_manifest(&path, subfolder, rules, listing);
@@ -253,7 +257,7 @@ impl FolderLister<'_> {
         !rules.is_argo() && (is_ignored_by_default(file) || self.ignore.excludes(file, &rules.source_rules))
     }
 
-    /// Returns the ambiguity of a folder that is a Helm chart or holds its templates.
+    /// Returns a reason for ambiguity if the folder is a Helm chart or holds its templates.
     fn check_chart(&self, rules: &FolderRules<'_>) -> Option<String> {
         let folder = rules.folder;
         let enclosing = folder.folders().chain([folder.clone()]);
@@ -266,7 +270,7 @@ impl FolderLister<'_> {
     }
 }
 
-/// Returns the ambiguity that the controller's own settings cause.
+/// Returns a reason for ambiguity if a file filter or plugin in the Application decides which files are applied.
 fn check_settings(deployment: &Deployment) -> Option<String> {
     let claim = &deployment.claim;
     let plugin = argo::sources(&claim.owner.manifest["spec"])

@@ -1,13 +1,15 @@
-//! Renders the objects that a controller applies from selected files, including the patches of overlays and of the
-//! controller itself. Discovery needs this for objects that deploy other objects, such as Flux Kustomizations.
+//! Renders selected files as Flux or Argo CD would apply them, with the patches of overlays and of the controller.
+//!
+//! Discovery needs this for objects that deploy other objects, such as Flux Kustomizations and Helm releases. The caller
+//! selects the files with such objects, and only the resources that contain them are built.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value, json};
 
-use super::flux::is_given;
+use super::deployment::{Deployment, ManifestScope};
+use super::documents::is_non_empty;
 use super::graph::IncludeGraph;
-use super::owners::{Deployment, ManifestScope};
 use super::{Controller, documents, plain};
 use crate::kustomize::files::{Files, Patched};
 use crate::kustomize::{self, Cache, Options, Restrictor, encoding};
@@ -16,7 +18,7 @@ use crate::model::path::RepoPath;
 
 /// The folder of the in-memory kustomization that applies a controller's settings.
 const WRAPPER: &str = ".leeward-render";
-/// Describes what an inexact result lacks.
+/// Tells the user what is missing from a result whose build failed.
 pub(super) const UNAPPLIED_PATCHES: &str = "the patches of a kustomization that leeward cannot build";
 
 /// Selected files, indexed by the resources that contain them. A resource is a file or a kustomization's folder.
@@ -50,7 +52,7 @@ impl<'a> ResourceIndex<'a> {
     pub(super) fn new<'f>(graph: &'a IncludeGraph, files: impl IntoIterator<Item = &'f RepoPath>) -> Self {
         let mut index = Self { graph, files_by_resource: BTreeMap::new(), transformed: BTreeSet::new() };
         for file in files {
-            let including = graph.above(file);
+            let including = graph.includers(file);
             if including.iter().any(|folder| graph.nodes[folder].has_transformers) {
                 index.transformed.insert(file.clone());
             }
@@ -140,7 +142,7 @@ impl<'a> ResourceIndex<'a> {
         }
         deployment.claim.scope == ManifestScope::FluxGenerated
             && resource.is_in(&deployment.folder)
-            && plain::topmost(resource, &deployment.folder, self.graph).as_ref() == Some(resource)
+            && plain::outermost_kustomization(resource, &deployment.folder, self.graph).as_ref() == Some(resource)
     }
 }
 
@@ -175,7 +177,7 @@ fn controller_settings(deployment: &Deployment) -> Map<String, Value> {
         .into_iter()
         .map(|field| (field, &spec[field]))
         .chain([("namespace", &spec[namespace_field])])
-        .filter(|(_, value)| is_given(value))
+        .filter(|(_, value)| is_non_empty(value))
         .map(|(field, value)| (field.to_owned(), value.clone()))
         .collect()
 }
@@ -187,7 +189,7 @@ pub(super) fn read_text(files: &dyn Files, file: &RepoPath) -> anyhow::Result<St
 
 /// Returns the valid documents of a YAML stream.
 pub(super) fn parse_objects(text: &str) -> Vec<Object> {
-    documents::read(text, |_| true).values.into_iter().map(Object::new).collect()
+    documents::parse_matching(text, |_| true).values.into_iter().map(Object::new).collect()
 }
 
 /// Finds the file that a rendered object came from.

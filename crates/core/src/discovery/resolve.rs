@@ -1,4 +1,4 @@
-//! Paths through symbolic links, inside the tree. Must never leave it.
+//! Resolves symbolic links in a Git tree. Links that point outside the repository are refused.
 
 use std::sync::Arc;
 
@@ -7,36 +7,38 @@ use crate::kustomize::files::{Entry, Files, follow};
 use crate::kustomize::{BuildError, FILE_BYTES};
 use crate::model::path::RepoPath;
 
-/// The most links on one way, as Linux counts them.
-const LINKS_MAX: usize = 40;
+/// The maximum number of links in one path, as on Linux.
+const MAX_LINKS: usize = 40;
 
-/// What a path leads to.
+/// The type of a resolved path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PathKind {
     File,
     Folder,
 }
 
-/// Where a path leads to.
+/// The result of following the symbolic links in a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ResolvedPath
 pub struct Resolved {
     /// The path without links.
     pub real: RepoPath,
     pub kind: PathKind,
+    /// The links that were followed.
     pub links: Vec<RepoPath>,
 }
 
-/// Follows the links of a path; `None` when there is nothing.
+/// Follows the symbolic links in `path`. Returns `None` if the target does not exist.
 ///
 /// # Errors
-/// Refuses links that leave the tree or go round in circles, and submodules; fails when the tree cannot be read.
+/// Fails on a link that leaves the tree, a link cycle, a submodule, or a read error.
 pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Resolved>> {
     let kind = |entry: &Entry| if *entry == Entry::Folder { PathKind::Folder } else { PathKind::File };
     if let Ok(Some(entry @ (Entry::File { .. } | Entry::Folder))) = files.entry(path.as_str()) {
         return Ok(Some(Resolved { real: path.clone(), kind: kind(&entry), links: Vec::new() }));
     }
-    // A path through a submodule cannot be read as a whole; part by part says why, or fails again.
-    let found = follow(files, path.as_str(), LINKS_MAX).map_err(|error| match error {
+    // Walk the path one component at a time. This also gives a precise error for a path inside a submodule.
+    let found = follow(files, path.as_str(), MAX_LINKS).map_err(|error| match error {
         BuildError::Read(error) => anyhow::Error::new(error),
         BuildError::Limit { .. } => refused(format!("symbolic link `{path}` points to itself")).into(),
         BuildError::Invalid { reason, .. } | BuildError::Unsupported { field: reason, .. } => refused(reason).into(),
@@ -46,10 +48,11 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
     Ok(Some(Resolved { real: RepoPath::parse(&found.path)?, kind: kind(&found.entry), links }))
 }
 
-/// Returns the bytes of a file that a build reads, links resolved.
+/// Reads an input file of a build. Symbolic links in `path` must already be resolved.
 ///
 /// # Errors
-/// Refuses what is longer than the builder takes, before it is read; fails when the tree cannot be read.
+/// Fails if the file cannot be read or exceeds the builder's size limit. A known size is checked before reading.
+// RENAME: read_build_input
 pub fn read(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Arc<[u8]>> {
     let too_long = || refused(format!("`{path}` passes the limit of {FILE_BYTES} bytes in one file"));
     if files.size(path.as_str())?.is_some_and(|size| size > FILE_BYTES as u64) {

@@ -1,8 +1,9 @@
-//! What the survey hands on: roots, and who deploys them.
+//! The results of discovery: a [`Root`] is a folder that is deployed as a unit, and its [`Owner`] is the Flux or Argo CD
+//! object that deploys it.
 
 use std::fmt;
 
-use super::flux::is_given;
+use super::documents::is_non_empty;
 use super::{argo, plain};
 use crate::failure::{Failure, refused};
 use crate::kustomize::is_remote;
@@ -10,7 +11,7 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 
-/// What applies Git to the cluster.
+/// A GitOps controller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Controller {
     Flux,
@@ -30,78 +31,80 @@ impl fmt::Display for Controller {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Owner {
     pub controller: Controller,
-    /// `Kustomization flux-system/pxc`, `Application argocd/pxc`.
+    /// The kind and name, such as `Kustomization flux-system/pxc` or `Application argocd/pxc`.
     pub object: String,
     pub file: RepoPath,
-    /// The whole object as Git has it.
+    /// The object's full manifest.
     pub manifest: serde_json::Value,
     /// Flux: `spec.targetNamespace`, which overrides every namespace of the build. Argo CD:
     /// `spec.destination.namespace`, which only fills missing ones.
     pub namespace: Option<String>,
-    /// What Flux' `spec.postBuild` substitutes, where it is set.
+    /// The variables of Flux's `spec.postBuild`, if set.
     pub substitutes: Option<Substitution>,
-    /// What the controller does to the objects after the build.
+    /// The changes that the controller makes to the built objects.
     pub transforms: Vec<Transform>,
-    /// What keeps the controller from applying a merged change by itself: `spec.suspend: true`, no automated sync.
+    /// Why the controller will not apply a merged change automatically, such as `spec.suspend: true`.
     pub suspended: Option<String>,
 }
 
 impl Owner {
-    /// Returns whether two are the same object of a controller, whatever it says.
+    /// Returns whether both owners have the same controller, kind, namespace and name.
     pub fn is_same(&self, other: &Self) -> bool {
         (&self.object, self.controller) == (&other.object, other.controller)
     }
 }
 
-/// One thing the controller does to the objects after the build.
+/// A change that the controller makes to the built objects.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transform {
-    /// The field of the owner that asks for it: `spec.patches[0]`.
+    /// The owner's field that configures the change, such as `spec.patches[0]`.
     pub field: String,
     pub effect: TransformEffect,
 }
 
-/// What a transform can do to a recovery.
+/// How a transform can interfere with a recovery. Ordered from most to least severe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum TransformEffect {
-    /// It can change, drop or keep unapplied the backup block of a cluster.
+    /// It can change, remove or ignore a cluster's `spec.backup`.
     BackupBlock,
     /// It can rename clusters or Secrets.
     Names,
     Other,
 }
 
-/// A kustomization that is deployed by itself, or a folder of plain manifests in its place.
+/// A folder that is deployed as a unit: a kustomization, or a "plain" folder of manifests without one.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Root {
     pub path: RepoPath,
     /// Its kustomization file; `None` for a folder of plain manifests.
     pub kustomization: Option<RepoPath>,
-    /// Who deploys it, as far as the tree tells.
+    /// The object that deploys the folder, if the repository has one.
     pub owner: Option<Owner>,
     /// Further objects that deploy the same folder.
     pub other_owners: Vec<Owner>,
-    /// What its build may read.
+    /// Whether the build may read files outside the folder.
     pub restrictor: Restrictor,
-    /// For plain folders: what the controller applies there today, files and folders with a kustomization of their own.
+    /// For plain folders: the files that the controller applies, and the subfolders that have a kustomization.
     pub manifests: Vec<RepoPath>,
     /// Those of `manifests` that contain a cluster.
     pub cluster_manifests: Vec<RepoPath>,
     /// For plain folders with an unknown controller: further manifests that only some controllers apply.
     pub possible_manifests: Vec<RepoPath>,
-    /// The field that makes Argo CD apply them as they are, also beside a kustomization: `spec.source.directory`.
+    /// The field that makes Argo CD ignore any kustomization in the folder, such as `spec.source.directory`.
+    // RENAME: forced_plain_by
     pub fixed_by: Option<String>,
-    /// Why the controller may apply other files than `manifests`, as a sentence.
+    /// Why `manifests` may differ from the files that the controller applies.
+    // RENAME: manifests_ambiguity
     pub manifests_unsure: Option<String>,
 }
 
 impl Root {
-    /// Returns a root that nobody owns so far.
+    /// Creates a root without owners.
     pub(super) fn new(path: RepoPath, kustomization: Option<RepoPath>) -> Self {
         Self { path, kustomization, ..Self::default() }
     }
 
-    pub(super) fn adopt(&mut self, owner: Owner) {
+    pub(super) fn add_owner(&mut self, owner: Owner) {
         if owner.controller == Controller::Flux {
             self.restrictor = Restrictor::None;
         }
@@ -131,25 +134,25 @@ impl Root {
     /// Returns an Application whose `kustomize` settings make Argo CD fail on a folder without a kustomization.
     pub fn find_owner_requiring_kustomization(&self) -> Option<&Owner> {
         self.owners().find(|owner| {
-            argo::sources(&owner.manifest["spec"]).iter().any(|(_, source)| is_given(&source["kustomize"]))
+            argo::sources(&owner.manifest["spec"]).iter().any(|(_, source)| is_non_empty(&source["kustomize"]))
         })
     }
 
-    /// Returns why leeward cannot create a kustomization in this plain folder, and what would settle it.
+    /// Returns an error with a hint if leeward cannot safely create a kustomization in this plain folder.
     pub fn conversion_refusal(&self) -> Option<Failure> {
         if let (Some(field), Some(owner)) = (&self.fixed_by, &self.owner) {
-            let fact = format!(
+            let message = format!(
                 "Argo CD applies the files in `{}` as they are, because of `{field}` in `{}`: a kustomization there has no effect",
                 self.path, owner.file
             );
-            // Without the field, Argo CD reads the top of the folder alone, and deletes what it no longer finds.
-            let below = self.to_resource_entries(&self.manifests);
-            let says = match self.manifests_unsure {
+            // Removing only the field would make Argo CD skip the subfolders and prune their objects.
+            let resources = self.to_resource_entries(&self.manifests);
+            let content = match self.manifests_unsure {
                 Some(_) => "lists all that is applied from there today".to_owned(),
-                None => format!("says only `resources: {}`", serde_json::json!(below)),
+                None => format!("says only `resources: {}`", serde_json::json!(resources)),
             };
-            return Some(refused(fact).hint(format!(
-                "in one commit, remove `{field}` from {} and write a kustomization.yaml in `{}` that {says}",
+            return Some(refused(message).hint(format!(
+                "in one commit, remove `{field}` from {} and write a kustomization.yaml in `{}` that {content}",
                 owner.file, self.path
             )));
         }
@@ -164,7 +167,8 @@ impl Root {
         )))
     }
 
-    /// Returns why the root cannot get an overlay as it is: it has no kustomization.
+    /// Returns an error with a hint if the root has no kustomization to add an overlay to.
+    // RENAME: missing_kustomization_error
     pub fn refusal(&self) -> Option<Failure> {
         if self.kustomization.is_some() {
             return None;
@@ -173,7 +177,7 @@ impl Root {
             return Some(refusal);
         }
 
-        let fact = match &self.owner {
+        let message = match &self.owner {
             Some(owner) => format!(
                 "`{}` has no kustomization: {} `{}` applies its manifests as they are",
                 self.path, owner.controller, owner.object
@@ -183,6 +187,6 @@ impl Root {
                 self.path
             ),
         };
-        Some(refused(fact).hint("--create-kustomization"))
+        Some(refused(message).hint("--create-kustomization"))
     }
 }

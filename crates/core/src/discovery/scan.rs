@@ -1,5 +1,6 @@
-//! One pass over the blobs of a tree: which name the kind of a cluster, which are kustomizations, which could make a
-//! controller deploy something. Only byte searches: nothing unrelated is parsed, so nothing unrelated can disturb.
+//! Sorts the YAML and JSON files of a Git tree in one pass: cluster manifests, kustomizations, and Flux or Argo CD objects.
+//!
+//! Files are selected by substring search. Unrelated files are never parsed, so their syntax errors do not matter.
 
 use std::collections::BTreeMap;
 
@@ -14,128 +15,130 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 
-/// What files that hold objects or settings of a controller name.
-const OWNER_MARKS: [&[u8]; 4] =
+/// Strings that occur in files with Flux or Argo CD objects or settings.
+const CONTROLLER_MARKERS: [&[u8]; 4] =
     [b"kustomize.toolkit.fluxcd.io/", b"source.toolkit.fluxcd.io/", b"argoproj.io/", b"kustomize.buildOptions"];
 
-/// A file worth a closer look.
+/// A file with its decoded content.
 pub(super) struct TextFile {
     pub(super) path: RepoPath,
-    /// What it says, as far as that can be told.
+    /// The content. A best guess if there is an encoding error.
     pub(super) text: String,
-    /// What keeps kustomize from reading it as text.
-    pub(super) fault: Option<Failure>,
+    /// Why kustomize could not decode the file.
+    pub(super) encoding_error: Option<Failure>,
 }
 
 impl TextFile {
-    /// Returns a file with its text.
-    fn of(path: RepoPath, bytes: &[u8]) -> Self {
+    fn decode(path: RepoPath, bytes: &[u8]) -> Self {
         match encoding::text(bytes) {
-            Ok(text) => Self { path, text: text.into_owned(), fault: None },
-            Err(why) => Self {
+            Ok(text) => Self { path, text: text.into_owned(), encoding_error: None },
+            Err(reason) => Self {
                 path,
                 text: encoding::likely_text(bytes).into_owned(),
-                fault: Some(refused(why).hint("save it as UTF-8")),
+                encoding_error: Some(refused(reason).hint("save it as UTF-8")),
             },
         }
     }
 
-    /// Returns whether it holds a cluster; fails if that cannot be read.
-    fn holds_cluster(&self) -> Result<bool, Failure> {
-        let read = documents::read(&self.text, |part| part.contains(PXC_KIND));
-        if read.values.into_iter().any(|value| Object::new(value).is_cluster()) {
-            return self.fault.clone().map_or(Ok(true), Err);
+    /// Returns whether the file defines a cluster. Fails if it may define one but cannot be decoded or parsed.
+    fn contains_cluster(&self) -> Result<bool, Failure> {
+        let parsed = documents::parse_matching(&self.text, |document| document.contains(PXC_KIND));
+        let has_cluster = parsed.values.into_iter().any(|value| Object::new(value).is_cluster());
+
+        let error = if has_cluster { self.encoding_error.clone() } else { parsed.error };
+        match error {
+            Some(error) => Err(error),
+            None => Ok(has_cluster),
         }
-        read.error.map_or(Ok(false), Err)
     }
 }
 
-/// What one pass over a tree found.
+/// The files of a tree that matter to discovery.
 pub(super) struct TreeScan<'a> {
     pub(super) files: &'a dyn Files,
-    /// What every path of the tree holds.
+    /// All entries of the tree, by path.
     pub(super) entries: BTreeMap<&'a str, &'a Entry>,
-    /// Files that hold a cluster, and those that name its kind and cannot be read, with the reason.
+    /// Files that define a cluster. Files that mention the kind but cannot be parsed are listed with their error.
     pub(super) clusters: Vec<(RepoPath, Option<Failure>)>,
-    /// Kustomization files, those that a link leads to under the link's name.
+    /// Kustomization files. A symbolic link has its own path and the content of its target.
     pub(super) kustomizations: Vec<TextFile>,
-    /// Links named like kustomizations that lead nowhere usable, and why.
-    pub(super) lost_links: Vec<(RepoPath, Failure)>,
-    /// Files that could hold a controller's object.
+    /// Kustomization files that are invalid symbolic links, each with its error.
+    pub(super) invalid_links: Vec<(RepoPath, Failure)>,
+    /// Files that may contain a Flux or Argo CD object.
     pub(super) owners: Vec<TextFile>,
     /// Files that may have a `ConfigMap` or a Secret.
     pub(super) config_candidates: Vec<RepoPath>,
     /// Files that may have a Helm release or backup values.
     pub(super) helm_candidates: Vec<RepoPath>,
-    /// Whether paths may lead through links.
+    /// Whether the tree contains any symbolic link.
     has_links: bool,
 }
 
 impl<'a> TreeScan<'a> {
     /// Reads every YAML and JSON blob of the tree.
-    pub(super) fn of(files: &'a dyn Files, paths: &'a [(String, Entry)]) -> anyhow::Result<Self> {
+    pub(super) fn read(files: &'a dyn Files, paths: &'a [(String, Entry)]) -> anyhow::Result<Self> {
         let mut scan = Self {
             files,
             entries: paths.iter().map(|(path, entry)| (path.as_str(), entry)).collect(),
             clusters: Vec::new(),
             kustomizations: Vec::new(),
-            lost_links: Vec::new(),
+            invalid_links: Vec::new(),
             owners: Vec::new(),
             config_candidates: Vec::new(),
             helm_candidates: Vec::new(),
             has_links: paths.iter().any(|(_, entry)| matches!(entry, Entry::Link { .. })),
         };
-        let kind = memmem::Finder::new(PXC_KIND);
-        for (text, entry) in paths {
-            if !matches!(entry, Entry::File { .. }) || !is_yaml(text) {
+        let kind_finder = memmem::Finder::new(PXC_KIND);
+        for (raw_path, entry) in paths {
+            if !matches!(entry, Entry::File { .. }) || !is_yaml(raw_path) {
                 continue;
             }
-            // No kustomization can spell a name that does not parse.
-            let Ok(path) = RepoPath::parse(text) else { continue };
-            let bytes = files.read(text)?;
-            let words = encoding::likely_text(&bytes);
+            // A kustomization cannot refer to a file with an invalid path.
+            let Ok(path) = RepoPath::parse(raw_path) else { continue };
+            let bytes = files.read(raw_path)?;
+            let content = encoding::likely_text(&bytes);
             if NAMES.contains(&path.name()) {
-                scan.kustomizations.push(TextFile::of(path.clone(), &bytes));
-            } else if names_kind(&kind, words.as_bytes()) {
-                let holds = TextFile::of(path.clone(), &bytes).holds_cluster();
-                if holds != Ok(false) {
-                    scan.clusters.push((path.clone(), holds.err()));
+                scan.kustomizations.push(TextFile::decode(path.clone(), &bytes));
+            } else if mentions_cluster_kind(&kind_finder, content.as_bytes()) {
+                let has_cluster = TextFile::decode(path.clone(), &bytes).contains_cluster();
+                if has_cluster != Ok(false) {
+                    scan.clusters.push((path.clone(), has_cluster.err()));
                 }
             }
-            if config_objects::mentions_config_kind(&words) {
+            if config_objects::mentions_config_kind(&content) {
                 scan.config_candidates.push(path.clone());
             }
-            if helm::is_candidate(&words) {
+            if helm::is_candidate(&content) {
                 scan.helm_candidates.push(path.clone());
             }
-            if names_owner(words.as_bytes()) {
-                scan.owners.push(TextFile::of(path, &bytes));
+            if mentions_controller(content.as_bytes()) {
+                scan.owners.push(TextFile::decode(path, &bytes));
             }
         }
-        scan.add_links(paths)?;
+        scan.add_linked_kustomizations(paths)?;
         Ok(scan)
     }
 
-    /// Adds the kustomizations that links lead to.
-    fn add_links(&mut self, paths: &[(String, Entry)]) -> anyhow::Result<()> {
-        for (text, _) in paths.iter().filter(|(_, entry)| matches!(entry, Entry::Link { .. })) {
-            let Ok(path) = RepoPath::parse(text) else { continue };
+    /// Adds the kustomization files that are symbolic links.
+    fn add_linked_kustomizations(&mut self, paths: &[(String, Entry)]) -> anyhow::Result<()> {
+        for (raw_path, _) in paths.iter().filter(|(_, entry)| matches!(entry, Entry::Link { .. })) {
+            let Ok(path) = RepoPath::parse(raw_path) else { continue };
             if !NAMES.contains(&path.name()) {
                 continue;
             }
             match resolve(self.files, &path) {
                 Ok(Some(resolved)) if resolved.kind == PathKind::File => {
-                    self.kustomizations.push(TextFile::of(path, &self.files.read(resolved.real.as_str())?));
+                    self.kustomizations.push(TextFile::decode(path, &self.files.read(resolved.real.as_str())?));
                 }
                 Ok(_) => {}
-                Err(error) => self.lost_links.push((path, error.downcast::<Failure>()?)),
+                Err(error) => self.invalid_links.push((path, error.downcast::<Failure>()?)),
             }
         }
         Ok(())
     }
 
-    /// Returns a path without links; what leads nowhere stays as it is.
-    pub(super) fn real(&self, path: RepoPath) -> anyhow::Result<RepoPath> {
+    /// Resolves the symbolic links in `path`. Returns it unchanged if the target is missing or invalid.
+    pub(super) fn resolve_links(&self, path: RepoPath) -> anyhow::Result<RepoPath> {
         if !self.has_links || matches!(self.entries.get(path.as_str()), Some(Entry::File { .. })) {
             return Ok(path);
         }
@@ -153,12 +156,14 @@ pub(super) fn is_yaml(path: &str) -> bool {
     name == NAMES[2] || matches!(name.rsplit_once('.'), Some((_, "yaml" | "yml" | "json")))
 }
 
-/// Returns whether a blob names the kind itself, not only a longer name.
-fn names_kind(kind: &memmem::Finder<'_>, bytes: &[u8]) -> bool {
-    kind.find_iter(bytes).any(|at| bytes.get(at + PXC_KIND.len()).is_none_or(|next| !next.is_ascii_alphanumeric()))
+/// Returns whether the cluster kind occurs other than as a prefix, as in `PerconaXtraDBClusterBackup`.
+fn mentions_cluster_kind(kind_finder: &memmem::Finder<'_>, bytes: &[u8]) -> bool {
+    kind_finder
+        .find_iter(bytes)
+        .any(|offset| bytes.get(offset + PXC_KIND.len()).is_none_or(|next| !next.is_ascii_alphanumeric()))
 }
 
-/// Returns whether a blob could hold a controller's object.
-pub(super) fn names_owner(bytes: &[u8]) -> bool {
-    OWNER_MARKS.iter().any(|mark| memmem::find(bytes, mark).is_some())
+/// Returns whether the text may contain a Flux or Argo CD object.
+pub(super) fn mentions_controller(bytes: &[u8]) -> bool {
+    CONTROLLER_MARKERS.iter().any(|marker| memmem::find(bytes, marker).is_some())
 }

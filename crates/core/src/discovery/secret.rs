@@ -1,9 +1,12 @@
-//! Finds the source in Git of a cluster's Secret. A source belongs to a site: namespace and name alone do not identify it.
+//! Finds the file in Git that defines a database cluster's Secret.
+//!
+//! Namespace and name are not enough: one repository can deploy different Secrets with the same name to several sites
+//! (Kubernetes clusters). If Git does not show which one applies, the result is ambiguous.
 
 mod manifests;
 mod origin;
+mod same_site;
 mod sealing;
-mod site;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,9 +16,9 @@ use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use manifests::{Bundle, Manifests, Role};
+use manifests::{DeployUnit, Manifests, SecretRole};
+use same_site::{SiteMap, SiteRelation};
 pub use sealing::{Sealing, SealingController};
-use site::{Relation, SiteMap};
 
 /// The result of looking for a Secret in Git.
 #[derive(Debug, Clone, PartialEq)]
@@ -71,10 +74,10 @@ pub struct SecretTree<'a> {
     pub build: &'a dyn Fn(&Root) -> Option<Vec<Object>>,
 }
 
-/// An object, with the bundle that deploys it.
+/// An object that may be the one searched for, with the root or file that it comes from.
 #[derive(Clone, Copy)]
 struct Candidate<'a> {
-    bundle: &'a Bundle,
+    unit: &'a DeployUnit,
     object: &'a Object,
 }
 
@@ -82,7 +85,7 @@ struct Candidate<'a> {
 pub struct SecretSources {
     manifests: Manifests,
     sites: SiteMap,
-    /// The clusters below a folder that read a Secret of a given name.
+    /// Maps a folder and a Secret name to the clusters below that folder that use the Secret.
     readers: BTreeMap<(RepoPath, String), BTreeSet<ClusterId>>,
     certificates: BTreeMap<RepoPath, Vec<RepoPath>>,
 }
@@ -114,13 +117,14 @@ impl SecretSources {
 
     /// Finds the source of a Secret in a cluster's namespace, on that cluster's site.
     pub fn find(&self, cluster: &ClusterId, name: &str) -> SecretLookup {
-        let role = Role::Secret(name.to_owned());
+        let role = SecretRole::Secret(name.to_owned());
         let mut candidates = self.find_on_site(cluster, &role);
         let is_on_site = !candidates.is_empty();
 
+        // No Secret is known to be deployed to this site, so fall back to the folder layout.
         if !is_on_site {
             candidates = self.manifests.find(&role, cluster);
-            candidates.retain(|candidate| self.sites.relate(cluster, candidate.bundle) != Relation::Different);
+            candidates.retain(|candidate| self.sites.relate(cluster, candidate.unit) != SiteRelation::Different);
 
             let is_nearest = |candidate: &Candidate<'_>| self.is_nearest_reader(cluster, candidate, name);
             let nearest: Vec<_> = candidates.iter().copied().filter(is_nearest).collect();
@@ -133,7 +137,7 @@ impl SecretSources {
         if candidates.is_empty() {
             return SecretLookup::Absent;
         }
-        let Some(candidate) = only(&candidates) else { return self.ambiguous(&candidates) };
+        let Some(candidate) = unique_candidate(&candidates) else { return self.ambiguous(&candidates) };
         let Some(mut source) = origin::trace(&self.manifests, candidate) else { return self.ambiguous(&candidates) };
 
         if candidate.object.id.kind == "ExternalSecret" {
@@ -147,51 +151,52 @@ impl SecretSources {
     }
 
     /// Returns whether two clusters can run on one API server.
-    pub fn may_share_site(&self, one: &ClusterId, other: &ClusterId) -> bool {
-        self.sites.relate_clusters(one, other) != Relation::Different
+    pub fn may_share_site(&self, cluster: &ClusterId, other: &ClusterId) -> bool {
+        self.sites.relate_clusters(cluster, other) != SiteRelation::Different
     }
 
-    /// Returns the objects with a role that are known to be deployed to a cluster's site.
-    fn find_on_site(&self, cluster: &ClusterId, role: &Role) -> Vec<Candidate<'_>> {
-        let own = self.manifests.find_in_root(role, cluster);
-        if !own.is_empty() {
-            return own;
+    /// Returns the objects with `role` on the cluster's site. Prefers the cluster's own root, then other built roots.
+    fn find_on_site(&self, cluster: &ClusterId, role: &SecretRole) -> Vec<Candidate<'_>> {
+        let in_root = self.manifests.find_in_root(role, cluster);
+        if !in_root.is_empty() {
+            return in_root;
         }
 
         let all = self.manifests.find(role, cluster).into_iter();
         let (built, unbuilt): (Vec<_>, Vec<_>) = all
-            .filter(|candidate| self.sites.relate(cluster, candidate.bundle) == Relation::Same)
-            .partition(|candidate| candidate.bundle.is_built);
+            .filter(|candidate| self.sites.relate(cluster, candidate.unit) == SiteRelation::Same)
+            .partition(|candidate| candidate.unit.is_built);
         if built.is_empty() { unbuilt } else { built }
     }
 
     /// Returns whether the folder layout assigns a candidate to this cluster and to no cluster of another site.
     fn is_nearest_reader(&self, cluster: &ClusterId, candidate: &Candidate<'_>, name: &str) -> bool {
-        if self.sites.relate(cluster, candidate.bundle) == Relation::DeployedSeparately {
+        if self.sites.relate(cluster, candidate.unit) == SiteRelation::DeployedSeparately {
             return false;
         }
 
-        for folder in ancestors(&candidate.bundle.path) {
+        for folder in ancestors(&candidate.unit.path) {
             let contains_cluster = cluster.root.is_in(&folder);
             let readers = self.readers.get(&(folder, name.to_owned())).into_iter().flatten();
-            let has_rival = readers
+            let has_reader_elsewhere = readers
                 .filter(|reader| candidate.is_visible_to(reader))
-                .any(|reader| self.sites.relate_clusters(cluster, reader) != Relation::Same);
-            if has_rival || contains_cluster {
-                return !has_rival;
+                .any(|reader| self.sites.relate_clusters(cluster, reader) != SiteRelation::Same);
+            if has_reader_elsewhere || contains_cluster {
+                return !has_reader_elsewhere;
             }
         }
         false
     }
 
-    /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each bundle that deploys it.
+    /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each unit that deploys it.
     fn find_store(&self, cluster: &ClusterId, deployments: &[Candidate<'_>]) -> Result<Object, String> {
         let external = deployments[0].object;
         let name = external.text("/spec/secretStoreRef/name").ok_or("it has no `secretStoreRef`")?;
         let kind = external.text("/spec/secretStoreRef/kind").unwrap_or("SecretStore");
 
-        let stores = self.find_on_site(cluster, &Role::Store { kind: kind.to_owned(), name: name.to_owned() });
-        let store = only(&stores).ok_or_else(|| format!("Git does not show which {kind} `{name}` this site has"))?;
+        let stores = self.find_on_site(cluster, &SecretRole::Store { kind: kind.to_owned(), name: name.to_owned() });
+        let store = unique_candidate(&stores)
+            .ok_or_else(|| format!("Git does not show which {kind} `{name}` this site has"))?;
 
         match deployments.iter().chain(&stores).find_map(Candidate::patching_owner) {
             Some(owner) => Err(format!("`{}` may change the address after the build", owner.object)),
@@ -201,8 +206,7 @@ impl SecretSources {
 
     fn ambiguous(&self, candidates: &[Candidate<'_>]) -> SecretLookup {
         let locate = |candidate: &Candidate<'_>| {
-            origin::trace(&self.manifests, *candidate)
-                .map_or_else(|| candidate.bundle.path.clone(), |source| source.file)
+            origin::trace(&self.manifests, *candidate).map_or_else(|| candidate.unit.path.clone(), |source| source.file)
         };
         let paths: BTreeSet<RepoPath> = candidates.iter().map(locate).collect();
         SecretLookup::Ambiguous(paths.into_iter().collect())
@@ -210,7 +214,7 @@ impl SecretSources {
 }
 
 /// Returns the first candidate if all of them are the same object.
-fn only<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
+fn unique_candidate<'a>(candidates: &[Candidate<'a>]) -> Option<Candidate<'a>> {
     let first = *candidates.first()?;
     candidates.iter().all(|other| other.object == first.object).then_some(first)
 }

@@ -1,4 +1,6 @@
-//! Sites: the Kubernetes clusters that a repository deploys to, as far as Git distinguishes them.
+//! Identifies sites: the Kubernetes clusters that a repository deploys to.
+//!
+//! Git rarely names them, so a site is identified by its entry point in the repository and any remote destination.
 
 use std::fmt;
 
@@ -42,7 +44,7 @@ impl Site {
 }
 
 impl Owner {
-    /// Returns whether the owner deploys to another API server than the one that it is stored on.
+    /// Returns whether the owner deploys to a Kubernetes cluster other than the one that its controller runs in.
     pub fn deploys_remotely(&self) -> bool {
         Site::default().destination_of(self).remote.is_some()
     }

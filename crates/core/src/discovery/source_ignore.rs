@@ -42,7 +42,7 @@ impl SourceIgnore {
         }
 
         for file in scan.owners.iter().filter(|file| file.text.contains("ignore")) {
-            for source in documents::read(&file.text, |document| document.contains("GitRepository")).values {
+            for source in documents::parse_matching(&file.text, |document| document.contains("GitRepository")).values {
                 if source["kind"] == "GitRepository"
                     && let Some(name) = source["metadata"]["name"].as_str()
                     && let Some(ignore) = source["spec"]["ignore"].as_str()

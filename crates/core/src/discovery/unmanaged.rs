@@ -1,4 +1,5 @@
-//! Finds clusters that no root builds, so that leeward can name them although it cannot change them.
+//! Finds the database clusters that leeward cannot change, such as those created by Helm or Terraform, so that it can
+//! report them. They are not part of any root (a deployed kustomization or folder of manifests).
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -60,7 +61,9 @@ impl UnmanagedCluster {
         Self { name: None, origin, file: file.clone(), settings_files: Vec::new(), backup: None, unread: Vec::new() }
     }
 
-    /// Returns whether `[ROOT:][NAMESPACE/]NAME` may mean this cluster. A chart appends its name to that of the release.
+    /// Returns whether the selector `[ROOT:][NAMESPACE/]NAME` may refer to this cluster.
+    /// Percona's chart appends its own name to the release name, so both forms match.
+    // RENAME: matches_selector
     pub fn is_named(&self, text: &str) -> bool {
         let Some(name) = &self.name else { return false };
         let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
@@ -134,7 +137,9 @@ impl SurveyedTree<'_> {
         for file in sources {
             let text = read_text(self.scan.files, &file)?;
             if !defines_cluster(&text) {
-                scripts.extend(text.contains(helm::CHART).then_some(file));
+                if text.contains(helm::CHART) {
+                    scripts.push(file);
+                }
             } else if helm::chart_of_template(&self.scan, &file).is_some_and(|chart| charts.insert(chart)) {
                 // The values describe one cluster, so further templates of the chart have unknown settings.
                 chart_templates.push(file);
@@ -147,10 +152,10 @@ impl SurveyedTree<'_> {
         Ok(clusters)
     }
 
-    /// Returns whether a manifest is input to a chart or to a controller's component. Its folder is then no root.
+    /// Returns whether a manifest is input to a chart or to a controller's component, so that its folder is not a root.
     pub(super) fn is_rendered_elsewhere(&self, file: &RepoPath) -> bool {
         helm::chart_of_template(&self.scan, file).is_some()
-            || !self.graph.above(file).is_disjoint(&self.owners.components)
+            || !self.graph.includers(file).is_disjoint(&self.owners.components)
     }
 
     fn non_yaml_sources(&self) -> Vec<RepoPath> {
@@ -173,13 +178,9 @@ impl SurveyedTree<'_> {
         let cache = Cache::default();
         for deployment in self.owners.all_deployments() {
             let owner = &deployment.claim.owner;
-            let mut components = deployment.components();
-            let Some((field, files)) = components.find_map(|(field, component)| {
-                let files = index.resource_input(&component).files;
-                (!files.is_empty()).then_some((field, files))
-            }) else {
-                continue;
-            };
+            let mut components =
+                deployment.components().map(|(field, folder)| (field, index.resource_input(&folder).files));
+            let Some((field, files)) = components.find(|(_, files)| !files.is_empty()) else { continue };
 
             let root = deployment.folder.clone();
             let origin = ClusterOrigin::Component { field: field.to_owned(), owner: owner.object.clone(), root };
@@ -190,7 +191,9 @@ impl SurveyedTree<'_> {
                 }
                 let mut cluster = UnmanagedCluster::from_object(&Object::new(value), origin.clone(), &owner.file);
                 cluster.settings_files.extend(files.iter().cloned());
-                cluster.unread.extend((!rendered.is_exact).then(|| UNAPPLIED_PATCHES.to_owned()));
+                if !rendered.is_exact {
+                    cluster.unread.push(UNAPPLIED_PATCHES.to_owned());
+                }
                 clusters.push(cluster);
             }
         }
@@ -198,7 +201,7 @@ impl SurveyedTree<'_> {
     }
 }
 
-/// Returns whether a template has a cluster, as opposed to the definition of its kind.
+/// Returns whether a template defines a cluster, and not just the CRD.
 fn defines_cluster(text: &str) -> bool {
     text.contains(PXC_KIND)
         && text.split("\n---").any(|part| KIND_FIELD.is_match(part) && !part.contains("CustomResourceDefinition"))

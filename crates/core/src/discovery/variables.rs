@@ -1,5 +1,6 @@
-//! Resolves the variables that Flux takes from other objects. Values are read from each `ConfigMap` in the tree, never
-//! from a Secret. Variables of objects that are not found stay unknown.
+//! Resolves the variables in a Flux Kustomization's `postBuild.substituteFrom`.
+//!
+//! Values are read from `ConfigMap` objects in the repository, never from a Secret. All other variables stay unknown.
 
 use serde_json::Value;
 
@@ -29,6 +30,7 @@ pub(super) fn resolve_variables(
             let variables = data.filter_map(|(name, value)| Some((name.clone(), one_line(value.as_str()?))));
             substitution.variables.extend(variables);
         } else {
+            // The source is secret, encrypted or missing. Its keys override earlier values with unknown ones.
             for (name, _) in data {
                 substitution.variables.remove(name);
             }

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::CHART;
 use super::chart::has_file;
-use super::release::{Layer, Release};
+use super::release::{Release, ValuesLayer};
 use crate::discovery::argo::sources;
 use crate::discovery::documents::strings;
 use crate::discovery::scan::TreeScan;
@@ -31,8 +31,8 @@ pub(super) fn read_releases(
         for path in strings(&helm["valueFiles"]) {
             // `$source/path` and `/path` start at the top of a repository.
             let layer = match path.split_once('/').filter(|_| path.starts_with(['$', '/'])) {
-                Some((_, from_top)) => Layer::read(scan, &RepoPath::default(), from_top)?,
-                None => Layer::read(scan, &folder, path)?,
+                Some((_, from_top)) => ValuesLayer::read(scan, &RepoPath::default(), from_top)?,
+                None => ValuesLayer::read(scan, &folder, path)?,
             };
             release.layers.push(layer);
         }
@@ -41,7 +41,7 @@ pub(super) fn read_releases(
 
         for name in [".argocd-source.yaml".to_owned(), format!(".argocd-source-{}.yaml", application.id.name)] {
             if has_file(scan, &folder, &name) {
-                release.layers.push(Layer::unread(format!("`{folder}/{name}`")));
+                release.layers.push(ValuesLayer::unread(format!("`{folder}/{name}`")));
             }
         }
         releases.push(release);

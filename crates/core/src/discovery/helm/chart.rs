@@ -1,13 +1,13 @@
-//! Charts in the repository that create a cluster, by a template or by a dependency on Percona's chart.
+//! Finds the Helm charts in the repository that create a database cluster, with their own template or through a
+//! dependency on Percona's chart.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::release::{Layer, Release};
-use super::{CHART, Candidates};
-use crate::discovery::documents::items;
-use crate::discovery::flux::text_field;
+use super::release::{Release, ValuesLayer};
+use super::{CHART, CandidateFiles};
+use crate::discovery::documents::{items, text_field};
 use crate::discovery::rendering::read_text;
 use crate::discovery::scan::{TreeScan, is_yaml};
 use crate::model::path::RepoPath;
@@ -16,7 +16,7 @@ use crate::model::path::RepoPath;
 #[derive(Default)]
 pub(super) struct LocalChart {
     /// Its `values.yaml`.
-    pub(super) defaults: Layer,
+    pub(super) defaults: ValuesLayer,
     /// The template that has a cluster.
     pub(super) template: Option<RepoPath>,
     /// Whether the template takes its storages and schedules from the `backup` value unchanged.
@@ -34,8 +34,13 @@ pub(super) struct Dependency {
 impl Dependency {
     /// Evaluates `condition`: the first of its paths that has a boolean decides.
     pub(super) fn is_enabled(&self, values: &Value) -> bool {
-        let mut paths = self.condition.iter().flat_map(|condition| condition.split(','));
-        paths.find_map(|path| path.trim().split('.').fold(values, |value, key| &value[key]).as_bool()).unwrap_or(true)
+        for path in self.condition.iter().flat_map(|condition| condition.split(',')) {
+            let value = path.trim().split('.').fold(values, |parent, key| &parent[key]);
+            if let Some(is_enabled) = value.as_bool() {
+                return is_enabled;
+            }
+        }
+        true
     }
 }
 
@@ -43,13 +48,17 @@ impl Dependency {
 pub(super) struct LocalCharts(BTreeMap<RepoPath, LocalChart>);
 
 impl LocalCharts {
-    pub(super) fn read(scan: &TreeScan<'_>, templates: &[RepoPath], candidates: &Candidates) -> anyhow::Result<Self> {
+    pub(super) fn read(
+        scan: &TreeScan<'_>,
+        templates: &[RepoPath],
+        candidates: &CandidateFiles,
+    ) -> anyhow::Result<Self> {
         let mut charts: BTreeMap<RepoPath, LocalChart> = BTreeMap::new();
         for (file, text) in candidates {
             if !["Chart.yaml", "requirements.yaml"].contains(&file.name()) {
                 continue;
             }
-            let metadata = Layer::parse(file, text).values;
+            let metadata = ValuesLayer::parse(file, text).values;
             for entry in items(&metadata["dependencies"]).iter().filter(|entry| entry["name"] == CHART) {
                 let key = text_field(entry, "alias").unwrap_or_else(|| CHART.to_owned());
                 let dependency = Dependency { key, condition: text_field(entry, "condition") };
@@ -68,7 +77,7 @@ impl LocalCharts {
 
         for (folder, chart) in &mut charts {
             if has_file(scan, folder, "values.yaml") {
-                chart.defaults = Layer::read(scan, folder, "values.yaml")?;
+                chart.defaults = ValuesLayer::read(scan, folder, "values.yaml")?;
             }
         }
         Ok(Self(charts))
@@ -95,7 +104,7 @@ impl LocalCharts {
             for (name, _) in scan.files.list(folder.as_str())? {
                 let is_default = ["values.yaml", "values.schema.json"].contains(&name.as_str());
                 if name.contains("values") && is_yaml(&name) && !is_default {
-                    let layers = vec![Layer::read(scan, folder, &name)?];
+                    let layers = vec![ValuesLayer::read(scan, folder, &name)?];
                     releases.push(Release { layers, ..Release::new(&file, folder.as_str()) });
                 }
             }

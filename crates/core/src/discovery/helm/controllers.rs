@@ -1,12 +1,14 @@
-//! Finds the releases of Flux and Argo CD in every build that contains them, so that each overlay's values count.
+//! Finds the Helm releases that Flux and Argo CD install.
+//!
+//! A release is read once for every build that contains it, because each overlay can patch in different values.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::flux::{HelmReleaseReader, ReleaseBuild};
-use super::release::{Layer, Release};
-use super::{Candidates, argo};
+use super::release::{Release, ValuesLayer};
+use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
-use crate::discovery::owners::DeployClaim;
+use crate::discovery::deployment::DeployClaim;
 use crate::discovery::rendering::{BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects};
 use crate::discovery::{SurveyedTree, closure, kustomization};
 use crate::kustomize::Cache;
@@ -14,7 +16,7 @@ use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 
-pub(super) fn find_releases(tree: &SurveyedTree<'_>, candidates: &Candidates) -> anyhow::Result<Vec<Release>> {
+pub(super) fn find_releases(tree: &SurveyedTree<'_>, candidates: &CandidateFiles) -> anyhow::Result<Vec<Release>> {
     let written = find_release_objects(tree, candidates);
     if written.is_empty() {
         return Ok(Vec::new());
@@ -33,7 +35,7 @@ pub(super) fn find_releases(tree: &SurveyedTree<'_>, candidates: &Candidates) ->
             build.config_maps.entry(&object.id.name).or_default().push(object);
         }
 
-        let first = releases.len();
+        let first_new = releases.len();
         for object in rendered.objects.iter().filter(|object| can_install_chart(object)) {
             let Some(file) = sources.find(object) else { continue };
             match object.id.kind.as_str() {
@@ -47,8 +49,10 @@ pub(super) fn find_releases(tree: &SurveyedTree<'_>, candidates: &Candidates) ->
             }
         }
 
-        for release in &mut releases[first..] {
-            release.layers.extend((!rendered.is_exact).then(|| Layer::unread(UNAPPLIED_PATCHES)));
+        for release in &mut releases[first_new..] {
+            if !rendered.is_exact {
+                release.layers.push(ValuesLayer::unread(UNAPPLIED_PATCHES));
+            }
             if let Some(substitution) = claim.and_then(|claim| claim.owner.substitutes.as_ref()) {
                 substitute_variables(release, substitution);
             }
@@ -64,7 +68,7 @@ fn can_install_chart(object: &Object) -> bool {
     )
 }
 
-fn find_release_objects(tree: &SurveyedTree<'_>, candidates: &Candidates) -> BTreeMap<RepoPath, Vec<Object>> {
+fn find_release_objects(tree: &SurveyedTree<'_>, candidates: &CandidateFiles) -> BTreeMap<RepoPath, Vec<Object>> {
     let flux = candidates.iter().filter(|(_, text)| text.contains("HelmRelease"));
     let argo = tree.scan.owners.iter().filter(|file| file.text.contains("argoproj.io/"));
 
@@ -98,9 +102,10 @@ fn find_builds<'a>(
     builds
 }
 
+/// Collects the files that a build reads, and those that may patch the backup values of a release.
 fn describe_build<'a>(
     tree: &SurveyedTree<'_>,
-    candidates: &'a Candidates,
+    candidates: &'a CandidateFiles,
     input: &BuildInput,
     claim: Option<&DeployClaim>,
 ) -> ReleaseBuild<'a> {

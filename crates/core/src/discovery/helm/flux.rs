@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use super::Candidates;
-use super::release::{Layer, Release};
+use super::CandidateFiles;
+use super::release::{Release, ValuesLayer};
 use crate::discovery::config_objects::{ConfigObjects, ConfigReference};
 use crate::discovery::documents::{items, strings};
 use crate::discovery::rendering::parse_objects;
@@ -32,12 +32,12 @@ pub(super) struct HelmReleaseReader<'a> {
     config: ConfigObjects<'a>,
     /// The chart of each source that `chartRef` can name.
     chart_sources: BTreeMap<String, String>,
-    /// The files that have a text, as their content or in a `ConfigMap`.
+    /// Maps the text of Helm values to the files that contain it, either as their whole content or in a `ConfigMap`.
     files_by_text: BTreeMap<String, Vec<&'a RepoPath>>,
 }
 
 impl<'a> HelmReleaseReader<'a> {
-    pub(super) fn new(scan: &'a TreeScan<'a>, candidates: &'a Candidates) -> Self {
+    pub(super) fn new(scan: &'a TreeScan<'a>, candidates: &'a CandidateFiles) -> Self {
         let mut chart_sources = BTreeMap::new();
         let mut files_by_text: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (file, text) in candidates {
@@ -59,6 +59,7 @@ impl<'a> HelmReleaseReader<'a> {
         Self { scan, config: ConfigObjects::new(scan), chart_sources, files_by_text }
     }
 
+    /// Reads the `HelmRelease` `object`, which is defined in `file`, with its values in order of precedence.
     pub(super) fn read(
         &mut self,
         object: &Object,
@@ -71,7 +72,7 @@ impl<'a> HelmReleaseReader<'a> {
         release.name = Some(qualified_name(spec["targetNamespace"].as_str().or(namespace), &object.id.name));
 
         for path in strings(&spec["chart"]["spec"]["valuesFiles"]) {
-            release.layers.push(Layer::read(self.scan, &RepoPath::default(), path)?);
+            release.layers.push(ValuesLayer::read(self.scan, &RepoPath::default(), path)?);
         }
         for entry in items(&spec["valuesFrom"]) {
             let kind = entry["kind"].as_str().unwrap_or_default();
@@ -86,7 +87,7 @@ impl<'a> HelmReleaseReader<'a> {
         let patches =
             build.patches.iter().filter(|(_, text)| text.contains(&object.id.name) || text.contains("/values"));
         let files = [file].into_iter().chain(patches.map(|(file, _)| *file)).cloned().collect();
-        release.layers.push(Layer { files, values: spec["values"].clone(), unread: None });
+        release.layers.push(ValuesLayer { files, values: spec["values"].clone(), unread: None });
         release.add_overrides(spec, &["postRenderers"]);
         Ok(release)
     }
@@ -104,7 +105,7 @@ impl<'a> HelmReleaseReader<'a> {
         entry: &Value,
         reference: &ConfigReference<'_>,
         build: &ReleaseBuild<'_>,
-    ) -> anyhow::Result<Layer> {
+    ) -> anyhow::Result<ValuesLayer> {
         let written = self.config.find(reference)?;
         let written_file = written.map(|(file, _)| file);
         let mut config_maps = build.config_maps.get(reference.name).into_iter().flatten().copied();
@@ -116,11 +117,12 @@ impl<'a> HelmReleaseReader<'a> {
 
         let Some(text) = text.filter(|_| entry.get("targetPath").is_none()) else {
             let location = written_file.map(|file| format!(" in `{file}`")).unwrap_or_default();
-            return Ok(Layer::unread(format!("{} `{}`{location}", reference.kind, reference.name)));
+            return Ok(ValuesLayer::unread(format!("{} `{}`{location}", reference.kind, reference.name)));
         };
 
+        // A generated ConfigMap has no file of its own, so look for the build input with the same text.
         let same_text = self.files_by_text.get(text).into_iter().flatten().copied();
         let file = same_text.filter(|file| build.files.contains(*file)).max_by_key(|file| Some(*file) == written_file);
-        Ok(Layer::parse(file.or(written_file).unwrap_or(reference.file), text))
+        Ok(ValuesLayer::parse(file.or(written_file).unwrap_or(reference.file), text))
     }
 }

@@ -32,7 +32,7 @@ static CHART_REFERENCE: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// The text of each file that may have a release or values.
-type Candidates = BTreeMap<RepoPath, String>;
+type CandidateFiles = BTreeMap<RepoPath, String>;
 
 /// Returns whether a YAML file may have a release or backup values.
 pub(super) fn is_candidate(text: &str) -> bool {
@@ -49,7 +49,7 @@ pub(super) fn find_clusters(
 ) -> anyhow::Result<Vec<UnmanagedCluster>> {
     let scan = &tree.scan;
     let manifests: BTreeSet<&RepoPath> = scan.clusters.iter().map(|(file, _)| file).collect();
-    let mut candidates = Candidates::new();
+    let mut candidates = CandidateFiles::new();
     for file in scan.helm_candidates.iter().chain(scripts) {
         candidates.insert(file.clone(), read_text(scan.files, file)?);
     }

@@ -16,12 +16,12 @@ use crate::model::object::below;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
-/// The chart of Percona Server, which has backup values of the same shape and another operator.
+/// Percona Server's chart. Its backup values look the same, but it uses another operator and is skipped.
 const SIMILAR_CHART: &str = "ps-db";
 
 /// One source of values.
 #[derive(Clone, Default)]
-pub(super) struct Layer {
+pub(super) struct ValuesLayer {
     /// The files that contribute to it.
     pub(super) files: Vec<RepoPath>,
     pub(super) values: Value,
@@ -29,7 +29,7 @@ pub(super) struct Layer {
     pub(super) unread: Option<String>,
 }
 
-impl Layer {
+impl ValuesLayer {
     pub(super) fn unread(description: impl Into<String>) -> Self {
         Self { unread: Some(description.into()), ..Self::default() }
     }
@@ -48,7 +48,7 @@ impl Layer {
     /// Reads the values file at `path`, relative to `folder`.
     pub(super) fn read(scan: &TreeScan<'_>, folder: &RepoPath, path: &str) -> anyhow::Result<Self> {
         if let Ok(file) = folder.join(path) {
-            let file = scan.real(file)?;
+            let file = scan.resolve_links(file)?;
             if matches!(scan.entries.get(file.as_str()), Some(Entry::File { .. })) {
                 return Ok(Self::parse(&file, &read_text(scan.files, &file)?));
             }
@@ -67,7 +67,7 @@ pub(super) struct Release {
     /// The chart's name, address or path in the repository. Empty if unknown.
     pub(super) chart: String,
     /// The values, lowest precedence first.
-    pub(super) layers: Vec<Layer>,
+    pub(super) layers: Vec<ValuesLayer>,
 }
 
 impl Release {
@@ -83,15 +83,15 @@ impl Release {
     /// Adds values from the release's own file: a mapping, or YAML in a string.
     pub(super) fn add_inline(&mut self, values: &Value) {
         self.layers.push(match values {
-            Value::String(text) => Layer::parse(&self.file, text),
-            _ => Layer { files: vec![self.file.clone()], values: values.clone(), unread: None },
+            Value::String(text) => ValuesLayer::parse(&self.file, text),
+            _ => ValuesLayer { files: vec![self.file.clone()], values: values.clone(), unread: None },
         });
     }
 
     /// Records the fields of `spec` that leeward does not evaluate, if they mention backups.
     pub(super) fn add_overrides(&mut self, spec: &Value, fields: &[&str]) {
         let relevant = fields.iter().filter(|field| spec[**field].to_string().contains("backup"));
-        self.layers.extend(relevant.map(|field| Layer::unread(format!("`{field}`"))));
+        self.layers.extend(relevant.map(|field| ValuesLayer::unread(format!("`{field}`"))));
     }
 
     /// Returns the clusters that the release creates. `chart` is its chart, if that is in the repository.
@@ -135,21 +135,22 @@ impl Release {
         clusters
     }
 
+    /// Describes the cluster whose backup settings are at the JSON `pointer` in the merged `values`.
     fn cluster_at(&self, values: &Value, pointer: &str, origin: ClusterOrigin) -> UnmanagedCluster {
         let contributing = self.layers.iter().filter(|layer| layer.values.pointer(pointer).is_some());
         let mut settings_files: Vec<RepoPath> = contributing.flat_map(|layer| layer.files.clone()).collect();
         settings_files.dedup();
 
-        let block = values.pointer(pointer).filter(|block| block["enabled"] != false);
+        let settings = values.pointer(pointer).filter(|settings| settings["enabled"] != false);
         // A chart with the same name may take other values. Enabled backups without storages go to an unknown location.
-        let has_known_shape = block.is_none_or(|block| block["storages"].is_object());
+        let has_known_shape = settings.is_none_or(|settings| settings["storages"].is_object());
 
         UnmanagedCluster {
             name: self.name.clone(),
             origin,
             file: self.file.clone(),
             settings_files,
-            backup: Backup::read(block.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
+            backup: Backup::read(settings.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
             unread: self.layers.iter().filter_map(|layer| layer.unread.clone()).collect(),
         }
     }

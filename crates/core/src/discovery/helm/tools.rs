@@ -2,18 +2,20 @@
 
 use serde_json::Value;
 
-use super::Candidates;
+use super::CandidateFiles;
 use super::chart::has_file;
-use super::release::{Layer, Release};
+use super::release::{Release, ValuesLayer};
 use crate::discovery::documents::{self, items, strings};
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::qualified_name;
 use crate::model::path::RepoPath;
 
-pub(super) fn find_releases(scan: &TreeScan<'_>, candidates: &Candidates) -> anyhow::Result<Vec<Release>> {
+pub(super) fn find_releases(scan: &TreeScan<'_>, candidates: &CandidateFiles) -> anyhow::Result<Vec<Release>> {
     let mut releases = Vec::new();
     for (file, text) in candidates {
-        for document in documents::read(text, |part| part.contains("releases:") || part.contains("helmCharts")).values {
+        for document in
+            documents::parse_matching(text, |part| part.contains("releases:") || part.contains("helmCharts")).values
+        {
             for entry in items(&document["releases"]).iter().filter(|entry| entry["chart"].is_string()) {
                 releases.push(read_helmfile_release(scan, file, entry)?);
             }
@@ -32,13 +34,13 @@ fn read_helmfile_release(scan: &TreeScan<'_>, file: &RepoPath, entry: &Value) ->
 
     for values in items(&entry["values"]) {
         match values.as_str() {
-            Some(path) => release.layers.push(Layer::read(scan, &file.parent(), path)?),
+            Some(path) => release.layers.push(ValuesLayer::read(scan, &file.parent(), path)?),
             None => release.add_inline(values),
         }
     }
 
     let opaque = ["secrets", "inherit", "valuesTemplate"].into_iter().filter(|field| entry.get(field).is_some());
-    release.layers.extend(opaque.map(|field| Layer::unread(format!("`{field}`"))));
+    release.layers.extend(opaque.map(|field| ValuesLayer::unread(format!("`{field}`"))));
     release.add_overrides(entry, &["set", "setString", "jsonPatches", "strategicMergePatches"]);
     Ok(release)
 }
@@ -53,7 +55,7 @@ fn read_kustomize_release(
     release.name = entry["releaseName"].as_str().map(|name| qualified_name(entry["namespace"].as_str(), name));
 
     if let Some(path) = entry["valuesFile"].as_str().filter(|_| entry["valuesMerge"] != "replace") {
-        release.layers.push(Layer::read(scan, &file.parent(), path)?);
+        release.layers.push(ValuesLayer::read(scan, &file.parent(), path)?);
     }
     release.add_inline(&entry["valuesInline"]);
     if entry["valuesMerge"] == "merge" {
@@ -61,7 +63,7 @@ fn read_kustomize_release(
     }
 
     for path in strings(&entry["additionalValuesFiles"]) {
-        release.layers.push(Layer::read(scan, &file.parent(), path)?);
+        release.layers.push(ValuesLayer::read(scan, &file.parent(), path)?);
     }
     Ok(release)
 }

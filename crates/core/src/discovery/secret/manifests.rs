@@ -1,4 +1,5 @@
-//! An index of the objects that define Secrets and stores, both as they are written and as they are deployed.
+//! Indexes the objects that provide Secrets: Secret manifests, generators, external secret stores and the Sealed Secrets
+//! controller. Each is kept both as written in its file and as deployed after the build.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,7 +22,7 @@ const KEYWORDS: [&str; 3] = ["Secret", "OnePasswordItem", "sealed-secrets"];
 
 /// The part that an object plays in delivering a Secret.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Role {
+pub(super) enum SecretRole {
     /// The object is, or creates, the Secret of this name.
     Secret(String),
     Store {
@@ -31,8 +32,9 @@ pub(super) enum Role {
     SealingController,
 }
 
-/// A root as one controller object deploys it, or a single file that no build reads.
-pub(super) struct Bundle {
+/// Objects that are deployed together: one root folder as built for one Flux or Argo CD owner, or a single file that is
+/// not part of any build.
+pub(super) struct DeployUnit {
     /// The root, or the folder of the file.
     pub(super) path: RepoPath,
     pub(super) owner: Option<Owner>,
@@ -43,25 +45,27 @@ pub(super) struct Bundle {
 }
 
 /// The objects with a role in one file.
-pub(super) struct ManifestFile {
+pub(super) struct SecretFile {
     pub(super) objects: Vec<Object>,
-    /// Whether the file is more than a single object.
+    /// Whether the file contains anything besides a single object.
     pub(super) is_shared: bool,
 }
 
+/// Indices into `Manifests::units` and that unit's `objects`.
 #[derive(Clone, Copy)]
 struct Position {
-    bundle: usize,
+    unit: usize,
     object: usize,
 }
 
 #[derive(Default)]
 pub(super) struct Manifests {
-    pub(super) files: BTreeMap<RepoPath, ManifestFile>,
+    pub(super) files: BTreeMap<RepoPath, SecretFile>,
     /// The contents of the env files that generators read.
     pub(super) env_files: BTreeMap<RepoPath, String>,
-    bundles: Vec<Bundle>,
-    index: BTreeMap<Role, BTreeMap<RepoPath, Vec<Position>>>,
+    units: Vec<DeployUnit>,
+    /// The objects by role and unit path.
+    index: BTreeMap<SecretRole, BTreeMap<RepoPath, Vec<Position>>>,
 }
 
 impl Manifests {
@@ -69,7 +73,7 @@ impl Manifests {
     pub(super) fn read(tree: &SecretTree<'_>, inputs: &[BTreeSet<RepoPath>]) -> anyhow::Result<Self> {
         let mut manifests = Self::default();
 
-        // kustomize takes a manifest with any file name.
+        // kustomize accepts a manifest with any file name.
         let all_inputs: BTreeSet<&RepoPath> = inputs.iter().flatten().collect();
         for (path, _) in tree.paths.iter().filter(|(_, entry)| matches!(entry, Entry::File { .. })) {
             let Ok(file) = RepoPath::parse(path) else { continue };
@@ -91,7 +95,7 @@ impl Manifests {
                     Root { owner: owner.clone(), other_owners: Vec::new(), manifests: files.clone(), ..root.clone() };
                 let Some(objects) = (tree.build)(&root) else { continue };
 
-                manifests.add(Bundle { path: root.path, owner, is_built: true, files: files.clone(), objects });
+                manifests.add(DeployUnit { path: root.path, owner, is_built: true, files: files.clone(), objects });
                 for file in &files {
                     unbuilt.remove(file);
                 }
@@ -100,39 +104,39 @@ impl Manifests {
 
         for file in unbuilt {
             let objects = manifests.files[&file].objects.clone();
-            manifests.add(Bundle { path: file.parent(), owner: None, is_built: false, files: vec![file], objects });
+            manifests.add(DeployUnit { path: file.parent(), owner: None, is_built: false, files: vec![file], objects });
         }
         Ok(manifests)
     }
 
     /// Returns the objects with a role that fit a cluster's namespace, on any site.
-    pub(super) fn find(&self, role: &Role, cluster: &ClusterId) -> Vec<Candidate<'_>> {
+    pub(super) fn find(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<Candidate<'_>> {
         let positions = self.index.get(role).into_iter().flat_map(BTreeMap::values).flatten();
         positions.map(|position| self.get(*position)).filter(|found| found.is_visible_to(cluster)).collect()
     }
 
     /// Returns the objects with a role that a cluster's own root builds for its namespace.
-    pub(super) fn find_in_root(&self, role: &Role, cluster: &ClusterId) -> Vec<Candidate<'_>> {
+    pub(super) fn find_in_root(&self, role: &SecretRole, cluster: &ClusterId) -> Vec<Candidate<'_>> {
         let positions = self.index.get(role).and_then(|roots| roots.get(&cluster.root)).into_iter().flatten();
         let candidates = positions.map(|position| self.get(*position));
-        candidates.filter(|found| found.bundle.is_built && found.is_visible_to(cluster)).collect()
+        candidates.filter(|found| found.unit.is_built && found.is_visible_to(cluster)).collect()
     }
 
     fn get(&self, position: Position) -> Candidate<'_> {
-        let bundle = &self.bundles[position.bundle];
-        Candidate { bundle, object: &bundle.objects[position.object] }
+        let unit = &self.units[position.unit];
+        Candidate { unit, object: &unit.objects[position.object] }
     }
 
-    fn add(&mut self, mut bundle: Bundle) {
-        bundle.objects.retain(|object| !list_roles(object).is_empty());
+    fn add(&mut self, mut unit: DeployUnit) {
+        unit.objects.retain(|object| !list_roles(object).is_empty());
 
-        for (number, object) in bundle.objects.iter().enumerate() {
-            let position = Position { bundle: self.bundles.len(), object: number };
+        for (number, object) in unit.objects.iter().enumerate() {
+            let position = Position { unit: self.units.len(), object: number };
             for role in list_roles(object) {
-                self.index.entry(role).or_default().entry(bundle.path.clone()).or_default().push(position);
+                self.index.entry(role).or_default().entry(unit.path.clone()).or_default().push(position);
             }
         }
-        self.bundles.push(bundle);
+        self.units.push(unit);
     }
 
     fn read_file(&mut self, files: &dyn Files, file: RepoPath) -> anyhow::Result<()> {
@@ -142,9 +146,10 @@ impl Manifests {
         let values = if kustomization::NAMES.contains(&file.name()) {
             read_generators(&text)
         } else {
-            documents::read(&text, |part| KEYWORDS.iter().any(|word| part.contains(word))).values
+            documents::parse_matching(&text, |part| KEYWORDS.iter().any(|word| part.contains(word))).values
         };
-        let objects: Vec<_> = values.into_iter().map(Object::new).filter(|one| !list_roles(one).is_empty()).collect();
+        let objects: Vec<_> =
+            values.into_iter().map(Object::new).filter(|object| !list_roles(object).is_empty()).collect();
         let Some(first) = objects.first() else { return Ok(()) };
 
         for env_file in objects.iter().flat_map(|object| list_env_files(&file, object)) {
@@ -154,8 +159,9 @@ impl Manifests {
             }
         }
 
-        let is_shared = !yaml::documents(&text).is_ok_and(|all| all.len() == 1 && all[0] == first.value);
-        self.files.insert(file, ManifestFile { objects, is_shared });
+        let is_shared =
+            !yaml::documents(&text).is_ok_and(|documents| documents.len() == 1 && documents[0] == first.value);
+        self.files.insert(file, SecretFile { objects, is_shared });
         Ok(())
     }
 }
@@ -163,27 +169,27 @@ impl Manifests {
 impl Candidate<'_> {
     /// Returns the namespace that the object is deployed to, if Git shows it.
     pub(super) fn namespace(&self) -> Option<&str> {
-        self.object.id.namespace.as_deref().or_else(|| self.bundle.owner.as_ref()?.namespace.as_deref())
+        self.object.id.namespace.as_deref().or_else(|| self.unit.owner.as_ref()?.namespace.as_deref())
     }
 
     /// Returns whether the object can serve a cluster's namespace.
     pub(super) fn is_visible_to(&self, cluster: &ClusterId) -> bool {
         let kind = &self.object.id.kind;
         let serves_all = kind.starts_with("Cluster") || kind == "HelmRelease";
-        serves_all || self.namespace().zip(cluster.namespace.as_deref()).is_none_or(|(own, wanted)| own == wanted)
+        serves_all || self.namespace().zip(cluster.namespace.as_deref()).is_none_or(|(actual, wanted)| actual == wanted)
     }
 
     /// Returns the controller object, if its patches or components may change this object after the build.
     pub(super) fn patching_owner(&self) -> Option<&Owner> {
-        let owner = self.bundle.owner.as_ref()?;
+        let owner = self.unit.owner.as_ref()?;
         let spec = &owner.manifest["spec"];
         let kind = self.object.id.kind.as_str();
 
         let may_match = |patch: &Value| match patch.get("target") {
             // The kind of a target is a regular expression.
-            Some(target) => {
-                target["kind"].as_str().is_none_or(|own| own == kind || !own.chars().all(char::is_alphanumeric))
-            }
+            Some(target) => target["kind"]
+                .as_str()
+                .is_none_or(|actual| actual == kind || !actual.chars().all(char::is_alphanumeric)),
             None => patch.to_string().contains(kind),
         };
         let may_change = |options: &Value| {
@@ -196,7 +202,7 @@ impl Candidate<'_> {
     }
 }
 
-/// Returns the files that a root's build reads. The files of a broken root count as read by no build.
+/// Returns the files that a root's build reads, or none if the root is broken.
 pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> BTreeSet<RepoPath> {
     match root.kustomization {
         Some(_) => closure(files, &root.path).unwrap_or_default(),
@@ -222,34 +228,34 @@ fn read_generators(text: &str) -> Vec<Value> {
     kustomization.field("secretGenerator").and_then(Value::as_array).into_iter().flatten().map(convert).collect()
 }
 
-fn list_roles(object: &Object) -> BTreeSet<Role> {
+fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
     if let Some(name) = object.made_secret() {
-        return [Role::Secret(name.to_owned())].into();
+        return [SecretRole::Secret(name.to_owned())].into();
     }
 
     match object.id.kind.as_str() {
         kind @ ("SecretStore" | "ClusterSecretStore") => {
-            [Role::Store { kind: kind.to_owned(), name: object.id.name.clone() }].into()
+            [SecretRole::Store { kind: kind.to_owned(), name: object.id.name.clone() }].into()
         }
         "HelmRelease" if object.text("/spec/chart/spec/chart") == Some("sealed-secrets") => {
-            [Role::SealingController].into()
+            [SecretRole::SealingController].into()
         }
         // The schema of another operator is not known, so any name in its object may be that of the Secret.
         kind if kind == "OnePasswordItem" || (kind.contains("Secret") && !kind.ends_with("PushSecret")) => {
-            collect_names(&object.value).into_iter().map(Role::Secret).collect()
+            collect_names(&object.value).into_iter().map(SecretRole::Secret).collect()
         }
         _ => BTreeSet::new(),
     }
 }
 
 fn collect_names(value: &Value) -> Vec<String> {
-    let of_field = |(field, value): (&String, &Value)| match value.as_str() {
+    let names_in_field = |(field, value): (&String, &Value)| match value.as_str() {
         Some(name) if field == "name" || field.ends_with("Name") => vec![name.to_owned()],
         _ => collect_names(value),
     };
 
     match value {
-        Value::Object(fields) => fields.iter().flat_map(of_field).collect(),
+        Value::Object(fields) => fields.iter().flat_map(names_in_field).collect(),
         Value::Array(items) => items.iter().flat_map(collect_names).collect(),
         _ => Vec::new(),
     }

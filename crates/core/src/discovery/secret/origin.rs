@@ -12,7 +12,7 @@ use crate::model::path::RepoPath;
 
 const KEY_FIELDS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
-/// An object as a file holds it.
+/// An object as written in its file, before the build.
 #[derive(Clone, Copy)]
 struct Written<'a> {
     file: &'a RepoPath,
@@ -25,15 +25,16 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
     let source = |file: &RepoPath, form| SecretSource { file: file.clone(), object: deployed.clone(), form };
 
     let mut inputs = Vec::new();
-    for file in &candidate.bundle.files {
+    for file in &candidate.unit.files {
         // kustomize may add a prefix and a suffix to a name.
         let objects = manifests.files[file].objects.iter().filter(|object| deployed.id.name.contains(&object.id.name));
         inputs.extend(objects.map(|object| Written { file, object }));
     }
     inputs.sort_by_key(|input| input.object.id.name != deployed.id.name);
 
-    let of_kind = |kind: &str| inputs.iter().copied().filter(|input| input.object.id.kind == kind).collect::<Vec<_>>();
-    let same_kind = of_kind(&deployed.id.kind);
+    let inputs_of_kind =
+        |kind: &str| inputs.iter().copied().filter(|input| input.object.id.kind == kind).collect::<Vec<_>>();
+    let same_kind = inputs_of_kind(&deployed.id.kind);
     match deployed.id.kind.as_str() {
         "Secret" | "SealedSecret" => {}
         GENERATOR => return Some(source(same_kind.first()?.file, SecretForm::Generator)),
@@ -50,7 +51,7 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
         return Some(source(holder.file, form));
     }
 
-    let generators = of_kind(GENERATOR);
+    let generators = inputs_of_kind(GENERATOR);
     let env_files: Vec<RepoPath> = generators
         .iter()
         // A suffix may be a hash of the content: a new key would then rename the Secret.
@@ -66,7 +67,7 @@ pub(super) fn trace(manifests: &Manifests, candidate: Candidate<'_>) -> Option<S
     Some(source(generators.first()?.file, SecretForm::Generator))
 }
 
-/// Returns the access key and the secret key as an object spells them.
+/// Returns the raw values of the access key and the secret key, without decoding or decrypting them.
 fn read_key(object: &Object) -> [Option<&Value>; 2] {
     let sections = ["/stringData", "/data", "/spec/encryptedData"];
     KEY_FIELDS.map(|field| sections.iter().find_map(|section| object.value.pointer(section)?.get(field)))

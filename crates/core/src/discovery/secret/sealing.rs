@@ -1,14 +1,16 @@
-//! Finds the certificate and the controller of Sealed Secrets for a site. Each controller has its own key.
+//! Finds the Sealed Secrets certificate and controller of a site (Kubernetes cluster).
+//!
+//! Each controller has its own key, so a certificate is only used if it clearly belongs to that site.
 
 use std::collections::BTreeMap;
 
-use super::manifests::Role;
-use super::{Candidate, SecretSources, SecretTree, only};
+use super::manifests::SecretRole;
+use super::{Candidate, SecretSources, SecretTree, unique_candidate};
 use crate::kustomize::files::Entry;
 use crate::model::cluster::ClusterId;
 use crate::model::path::RepoPath;
 
-/// The words of a certificate's file name. Any other word may name a site.
+/// Words that are expected in a certificate's file name. Any other word could be the name of a different site.
 const GENERIC_WORDS: [&str; 11] =
     ["cert", "controller", "crt", "key", "kubeseal", "pem", "pub", "public", "sealed", "secret", "secrets"];
 
@@ -37,8 +39,8 @@ impl SecretSources {
             _ => None,
         };
 
-        let releases = self.find_on_site(cluster, &Role::SealingController);
-        Sealing { certificate, controller: only(&releases).and_then(read_controller) }
+        let releases = self.find_on_site(cluster, &SecretRole::SealingController);
+        Sealing { certificate, controller: unique_candidate(&releases).and_then(read_controller) }
     }
 }
 

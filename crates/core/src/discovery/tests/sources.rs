@@ -1,76 +1,80 @@
-//! Whose repository a controller deploys: only objects whose source is this one make roots.
+//! Tests that a Flux or Argo CD object only owns a folder if its source is this repository.
 
 use super::*;
 
 /// The address of this repository.
-const HERE: &str = "https://github.com/shop/gitops.git";
+const THIS_REPO: &str = "https://github.com/shop/gitops.git";
 
 /// A `GitRepository` of Flux.
-fn source(name: &str, namespace: &str, url: &str) -> String {
+fn git_repository(name: &str, namespace: &str, url: &str) -> String {
     format!(
         "apiVersion: source.toolkit.fluxcd.io/v1\nkind: GitRepository\nmetadata: {{name: {name}, namespace: \
          {namespace}}}\nspec: {{url: '{url}'}}\n---\n"
     )
 }
 
-/// A Flux Kustomization of a source.
-fn from(name: &str, reference: &str, folder: &str) -> String {
+/// Returns a Flux Kustomization whose `sourceRef` is `reference`.
+fn flux_with_source(name: &str, reference: &str, folder: &str) -> String {
     flux(name, folder, "").replace("{kind: GitRepository, name: flux-system}", reference)
 }
 
 /// A component with the cluster, and the overlay that uses it.
 const COMPONENT: [(&str, &str); 3] = [
-    ("components/mysql/cr.yaml", CR),
+    ("components/mysql/cr.yaml", CLUSTER),
     ("components/mysql/kustomization.yaml", "kind: Component\nresources: [cr.yaml]"),
     ("apps/wiki/kustomization.yaml", "components: [../../components/mysql]"),
 ];
 
-/// The survey of the component, with owners and a remote.
-fn surveyed(owners: &[&str], remote: Option<&str>) -> Survey {
+/// Runs discovery on `COMPONENT` plus the `owners` manifests.
+fn discover_with(owners: &[&str], remote: Option<&str>) -> Survey {
     let names: Vec<String> = (0..owners.len()).map(|index| format!("flux/{index}.yaml")).collect();
     let owners = names.iter().zip(owners).map(|(name, text)| (name.as_str(), *text));
-    let tree = Tree::of(&COMPONENT.into_iter().chain(owners).collect::<Vec<_>>());
-    remote.into_iter().fold(tree, Tree::remote).survey()
+    let mut tree = TestRepo::new(&COMPONENT.into_iter().chain(owners).collect::<Vec<_>>());
+    if let Some(url) = remote {
+        tree = tree.with_remote(url);
+    }
+    tree.discover()
 }
 
-/// The objects that deploy the only root, by name.
-fn owners(survey: &Survey) -> Vec<&str> {
-    assert_eq!(roots(survey), "apps/wiki", "{:?}", survey.findings);
-    survey.roots[0].owners().map(|owner| owner.object.rsplit(['/', ' ']).next().unwrap()).collect()
+/// Asserts that `apps/wiki` is the only root, and returns the names of its owners.
+fn owner_names(discovery: &Survey) -> Vec<&str> {
+    assert_eq!(root_paths(discovery), "apps/wiki", "{:?}", discovery.findings);
+    discovery.roots[0].owners().map(|owner| owner.object.rsplit(['/', ' ']).next().unwrap()).collect()
 }
 
 #[test]
-fn another_repository_deploys_nothing_here() {
-    let crds = source("crds", "flux-system", "https://github.com/example/gateway-api")
-        + &from("crds", "{kind: GitRepository, name: crds}", "''");
+fn object_with_another_repository_as_source_is_not_an_owner() {
+    let crds = git_repository("crds", "flux-system", "https://github.com/example/gateway-api")
+        + &flux_with_source("crds", "{kind: GitRepository, name: crds}", "''");
     let wiki = flux("wiki", "./apps/wiki", "");
-    for remote in [Some(HERE), Some("/srv/gitops"), None] {
-        let survey = surveyed(&[&crds, &wiki], remote);
-        assert_eq!((owners(&survey), ids(&survey)), (vec!["wiki"], vec![]), "{remote:?}");
+    for remote in [Some(THIS_REPO), Some("/srv/gitops"), None] {
+        let discovery = discover_with(&[&crds, &wiki], remote);
+        assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec![]), "{remote:?}");
     }
-    // Where nothing deploys this repository, the cluster has no owner.
-    let survey = surveyed(&[&crds], Some(HERE));
-    assert_eq!((roots(&survey).as_str(), ids(&survey)), ("apps/wiki", vec!["root-unowned"]));
+    // With only the other repository's object, the root has no owner.
+    let discovery = discover_with(&[&crds], Some(THIS_REPO));
+    assert_eq!((root_paths(&discovery).as_str(), finding_ids(&discovery)), ("apps/wiki", vec!["root-unowned"]));
 }
 
 #[test]
 fn a_source_is_found_by_name_and_namespace_and_compared_with_the_remotes() {
-    let wiki = |reference: &str| from("wiki", reference, "./apps/wiki");
-    let objects = source("infra", "team", "ssh://git@GitHub.com/shop/gitops")
-        + &source("infra", "other", "https://github.com/example/charts");
-    for remote in [HERE, "git@github.com:shop/gitops.git", "https://user:token@github.com:443/shop/gitops/"] {
-        let survey = surveyed(&[&objects, &wiki("{kind: GitRepository, name: infra, namespace: team}")], Some(remote));
-        assert_eq!((owners(&survey), ids(&survey)), (vec!["wiki"], vec![]), "{remote}");
+    let wiki = |reference: &str| flux_with_source("wiki", reference, "./apps/wiki");
+    let objects = git_repository("infra", "team", "ssh://git@GitHub.com/shop/gitops")
+        + &git_repository("infra", "other", "https://github.com/example/charts");
+    for remote in [THIS_REPO, "git@github.com:shop/gitops.git", "https://user:token@github.com:443/shop/gitops/"] {
+        let discovery =
+            discover_with(&[&objects, &wiki("{kind: GitRepository, name: infra, namespace: team}")], Some(remote));
+        assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec![]), "{remote}");
     }
-    let second = from("second", "{kind: GitRepository, name: infra, namespace: other}", "./apps/wiki");
+    let second = flux_with_source("second", "{kind: GitRepository, name: infra, namespace: other}", "./apps/wiki");
     let first = wiki("{kind: GitRepository, name: infra, namespace: team}");
-    assert_eq!(owners(&surveyed(&[&objects, &first, &second], Some(HERE))), ["wiki"]);
+    assert_eq!(owner_names(&discover_with(&[&objects, &first, &second], Some(THIS_REPO))), ["wiki"]);
 }
 
 #[test]
-fn a_source_that_cannot_be_compared_counts_and_is_named() {
-    let infra = |kind: &str| from("wiki", &format!("{{kind: {kind}, name: infra}}"), "./apps/wiki");
-    for (text, why) in [
+fn uncertain_source_is_assumed_to_be_this_repository_with_a_note() {
+    let infra = |kind: &str| flux_with_source("wiki", &format!("{{kind: {kind}, name: infra}}"), "./apps/wiki");
+    for (text, reason) in [
         (
             infra("GitRepository"),
             "assuming that `GitRepository flux-system/infra` is this repository: this repository does not",
@@ -83,41 +87,42 @@ fn a_source_that_cannot_be_compared_counts_and_is_named() {
             "`https://github.com/origin/",
         ),
     ] {
-        let survey = surveyed(&[&text], Some(HERE));
-        assert_eq!((owners(&survey), ids(&survey)), (vec!["wiki"], vec!["source-assumed"]));
-        assert!(fact(&survey, "source-assumed").contains(why), "{:?}", survey.findings);
-        // One source and no remote: there is nothing that it could be taken for instead.
-        assert_eq!(ids(&surveyed(&[&text], None)), Vec::<&str>::new());
+        let discovery = discover_with(&[&text], Some(THIS_REPO));
+        assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec!["source-assumed"]));
+        assert!(finding_message(&discovery, "source-assumed").contains(reason), "{:?}", discovery.findings);
+        // With one source and no remote there is no alternative, so no note is needed.
+        assert_eq!(finding_ids(&discover_with(&[&text], None)), Vec::<&str>::new());
     }
 }
 
 #[test]
-fn a_source_that_cannot_be_compared_makes_no_second_root() {
-    let unknown = from("all", "{kind: GitRepository, name: other}", "./");
-    let component = from("part", "{kind: GitRepository, name: other}", "./components/mysql");
+fn uncertain_source_does_not_duplicate_a_deployment() {
+    let unknown = flux_with_source("all", "{kind: GitRepository, name: other}", "./");
+    let component = flux_with_source("part", "{kind: GitRepository, name: other}", "./components/mysql");
     let wiki = flux("wiki", "./apps/wiki", "");
-    assert_eq!(owners(&surveyed(&[&unknown, &component, &wiki], Some(HERE))), ["wiki"]);
-    let infra = from("wiki", "{kind: GitRepository, name: infra}", "./apps/wiki");
-    assert_eq!(owners(&surveyed(&[&unknown, &component, &infra], None)), ["wiki"]);
+    assert_eq!(owner_names(&discover_with(&[&unknown, &component, &wiki], Some(THIS_REPO))), ["wiki"]);
+    let infra = flux_with_source("wiki", "{kind: GitRepository, name: infra}", "./apps/wiki");
+    assert_eq!(owner_names(&discover_with(&[&unknown, &component, &infra], None)), ["wiki"]);
 }
 
 #[test]
 fn a_fork_or_a_mirror_keeps_its_roots() {
     let upstream = "ssh://git@github.com/origin/fleet";
-    let bootstrap = source("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki", "");
-    let survey = surveyed(&[&bootstrap], Some(HERE));
-    assert_eq!((owners(&survey), ids(&survey)), (vec!["wiki"], vec![]));
-    let second = source("infra", "flux-system", "https://github.com/origin/fleet.git")
-        + &from("second", "{kind: GitRepository, name: infra}", "./apps/wiki");
-    assert_eq!(owners(&surveyed(&[&bootstrap, &second], Some(HERE))), ["wiki", "second"]);
+    let bootstrap = git_repository("flux-system", "flux-system", upstream) + &flux("wiki", "./apps/wiki", "");
+    let discovery = discover_with(&[&bootstrap], Some(THIS_REPO));
+    assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec![]));
+    let second = git_repository("infra", "flux-system", "https://github.com/origin/fleet.git")
+        + &flux_with_source("second", "{kind: GitRepository, name: infra}", "./apps/wiki");
+    assert_eq!(owner_names(&discover_with(&[&bootstrap, &second], Some(THIS_REPO))), ["wiki", "second"]);
+
     let charts = argo("charts", "{repoURL: 'https://github.com/example/charts', path: .}");
     let app = argo("wiki", "{repoURL: 'https://github.com/origin/fleet', path: apps/wiki}");
-    let survey = surveyed(&[&charts, &app], Some(HERE));
-    assert_eq!((owners(&survey), ids(&survey)), (vec!["wiki"], vec!["source-assumed"]));
+    let discovery = discover_with(&[&charts, &app], Some(THIS_REPO));
+    assert_eq!((owner_names(&discovery), finding_ids(&discovery)), (vec!["wiki"], vec!["source-assumed"]));
 }
 
 #[test]
-fn applications_of_several_projects_and_sources_count_by_their_address() {
+fn multi_source_application_is_matched_by_repo_url() {
     let sources = |first: &str| {
         format!(
             "apiVersion: argoproj.io/v1alpha1\nkind: Application\nmetadata: {{name: wiki}}\nspec:\n  project: shop\n  \
@@ -126,24 +131,25 @@ fn applications_of_several_projects_and_sources_count_by_their_address() {
     };
     let ours = sources("git@github.com:shop/gitops.git");
     let theirs = sources("git@github.com:shop/other.git").replace("name: wiki", "name: theirs");
-    assert_eq!(owners(&surveyed(&[&ours, &theirs], Some(HERE))), ["wiki"]);
+    assert_eq!(owner_names(&discover_with(&[&ours, &theirs], Some(THIS_REPO))), ["wiki"]);
 }
 
 #[test]
 fn a_hydrator_deploys_its_dry_source_and_may_need_a_second_merge() {
     let app = |branches: &str| {
-        let hydrator = format!("sourceHydrator: {{drySource: {{repoURL: '{HERE}', path: apps/wiki}}, {branches}}}");
+        let hydrator =
+            format!("sourceHydrator: {{drySource: {{repoURL: '{THIS_REPO}', path: apps/wiki}}, {branches}}}");
         argo("wiki", "{}").replace("source: {}", &hydrator)
     };
     let suspended = |branches: &str| {
-        let survey = surveyed(&[&app(branches)], Some(HERE));
-        assert_eq!(owners(&survey), ["wiki"]);
-        survey.roots[0].owner.clone().unwrap().suspended
+        let discovery = discover_with(&[&app(branches)], Some(THIS_REPO));
+        assert_eq!(owner_names(&discovery), ["wiki"]);
+        discovery.roots[0].owner.clone().unwrap().suspended
     };
     assert_eq!(suspended("syncSource: {targetBranch: live, path: wiki}"), None);
-    let why = "spec.sourceHydrator: somebody has to merge `next` into `live`";
+    let reason = "spec.sourceHydrator: somebody has to merge `next` into `live`";
     let staged = "syncSource: {targetBranch: live, path: wiki}, hydrateTo: {targetBranch: next}";
-    assert_eq!(suspended(staged).as_deref(), Some(why));
+    assert_eq!(suspended(staged).as_deref(), Some(reason));
 }
 
 #[test]
@@ -152,12 +158,12 @@ fn a_project_that_asks_for_signed_commits_keeps_a_merge_from_being_applied() {
         format!("apiVersion: argoproj.io/v1alpha1\nkind: AppProject\nmetadata: {{name: {name}}}\nspec: {spec}\n---\n")
     };
     let suspended = |project: String| {
-        let survey = surveyed(&[&(project + &argo("wiki", "{path: apps/wiki}"))], None);
-        survey.roots[0].owner.clone().unwrap().suspended
+        let discovery = discover_with(&[&(project + &argo("wiki", "{path: apps/wiki}"))], None);
+        discovery.roots[0].owner.clone().unwrap().suspended
     };
     let keys = "{signatureKeys: [{keyID: 4AEE18F83AFDEB23}]}";
-    let why = "AppProject `default` takes only signed commits, the merge commit too (spec.signatureKeys)";
-    assert_eq!(suspended(project("default", keys)).as_deref(), Some(why));
+    let reason = "AppProject `default` takes only signed commits, the merge commit too (spec.signatureKeys)";
+    assert_eq!(suspended(project("default", keys)).as_deref(), Some(reason));
     assert_eq!(suspended(project("other", keys)), None);
     let policies = |mode: &str| format!("{{sourceIntegrity: {{git: {{policies: [{{gpg: {{mode: {mode}}}}}]}}}}}}");
     assert!(suspended(project("default", &policies("strict"))).unwrap().ends_with("(spec.sourceIntegrity)"));

@@ -1,93 +1,135 @@
-//! What a patch of a controller can undo: the backup block of a cluster, names, or neither.
-//! Errs on the grave side: what cannot be read may touch the backup block.
+//! Checks whether the patches, components and ignore rules of a Flux or Argo CD object could undo a recovery.
+//!
+//! They take effect after leeward's overlay, so they could override a cluster's `spec.backup` or rename objects.
+//! Anything that cannot be parsed is assumed to change `spec.backup`.
 
 use regex::Regex;
 use serde_json::Value;
 
-use super::TransformEffect;
+use super::resolve::read;
+use super::{TransformEffect, closure};
+use crate::failure::Failure;
+use crate::kustomize::encoding::likely_text;
+use crate::kustomize::files::{Entry, Files};
 use crate::model::object::{PXC_GROUP, PXC_KIND};
+use crate::model::path::RepoPath;
 use crate::model::yaml;
 
-/// The block that a recovery changes, as a JSON pointer.
-const BLOCK: &str = "/spec/backup";
+/// The field that a recovery changes.
+const BACKUP_POINTER: &str = "/spec/backup";
 
-/// Returns the effect of an entry `{patch, target, options}`.
+/// Returns the most severe effect of a `patches` entry: `{patch, target, options}`.
 pub(super) fn patch_entry_effect(entry: &Value) -> TransformEffect {
     let target = entry.get("target").filter(|target| !target.is_null());
-    let renames = entry.pointer("/options/allowNameChange") == Some(&Value::Bool(true));
-    let least = if renames { TransformEffect::Names } else { TransformEffect::Other };
+    let allows_rename = entry.pointer("/options/allowNameChange") == Some(&Value::Bool(true));
+    let option_effect = if allows_rename { TransformEffect::Names } else { TransformEffect::Other };
     let documents = match entry.get("patch") {
         Some(Value::String(text)) => yaml::documents(text).unwrap_or_default(),
         Some(value) => vec![value.clone()],
         None => Vec::new(),
     };
     let effects = documents.iter().map(|patch| patch_effect(patch, target));
-    effects.min().map_or(TransformEffect::BackupBlock, |effect| effect.min(least))
+    effects.min().map_or(TransformEffect::BackupBlock, |effect| effect.min(option_effect))
 }
 
 /// Returns the effect of one patch.
 pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEffect {
     let selects = |group: &str, kind: &str| match target {
-        Some(target) => may_be(target.get("group"), group) && may_be(target.get("kind"), kind),
-        None => may_be(patch.get("kind"), kind),
+        Some(target) => may_match(target.get("group"), group) && may_match(target.get("kind"), kind),
+        None => may_match(patch.get("kind"), kind),
     };
     let selects_cluster = selects(PXC_GROUP, PXC_KIND);
-    if selects_cluster && touches_block(patch) {
+    if selects_cluster && may_change_backup_spec(patch) {
         return TransformEffect::BackupBlock;
     }
-    if renames(patch) && (selects_cluster || selects("", "Secret")) {
+    if changes_name(patch) && (selects_cluster || selects("", "Secret")) {
         return TransformEffect::Names;
     }
     TransformEffect::Other
 }
 
-/// Returns the effect of fields that a controller leaves unapplied: pointers in `paths` or `jsonPointers`, or jq.
+/// Estimates the effect of the component at `entry`, relative to `folder`, from keywords in its files.
+pub(super) fn component_effect(files: &dyn Files, folder: &RepoPath, entry: &str) -> anyhow::Result<TransformEffect> {
+    let Ok(component) = folder.join(entry) else { return Ok(TransformEffect::BackupBlock) };
+    let inputs = match closure(files, &component) {
+        Ok(inputs) => inputs,
+        Err(error) if error.is::<Failure>() => return Ok(TransformEffect::BackupBlock),
+        Err(error) => return Err(error),
+    };
+    let mut most_severe = TransformEffect::Other;
+    for file in inputs {
+        if let Some(Entry::File { .. }) = files.entry(file.as_str())? {
+            let bytes = read(files, &file)?;
+            most_severe = most_severe.min(keyword_effect(&likely_text(&bytes)));
+        }
+    }
+    Ok(most_severe)
+}
+
+fn keyword_effect(text: &str) -> TransformEffect {
+    let contains_any = |keywords: &[&str]| keywords.iter().any(|keyword| text.contains(keyword));
+    if contains_any(&[PXC_KIND, "/spec", "backup"]) {
+        TransformEffect::BackupBlock
+    } else if contains_any(&["namePrefix", "nameSuffix", "/metadata/name"]) {
+        TransformEffect::Names
+    } else {
+        TransformEffect::Other
+    }
+}
+
+/// Returns the effect of an entry in Flux's `spec.ignore` or Argo CD's `spec.ignoreDifferences`.
 pub(super) fn ignored_fields_effect(entry: &Value, target: Option<&Value>) -> TransformEffect {
     let target = target.unwrap_or(&Value::Null);
     let list = |name: &str| entry.get(name).and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str);
-    let has_block = list("paths").chain(list("jsonPointers")).any(covers_block)
+    let ignores_backup_spec = list("paths").chain(list("jsonPointers")).any(overlaps_backup_spec)
         || list("jqPathExpressions").any(|jq| jq.contains("backup") || !jq.trim_start_matches(".spec").contains('.'))
         || list("managedFieldsManagers").next().is_some();
-    if has_block && may_select_cluster(target) { TransformEffect::BackupBlock } else { TransformEffect::Other }
+    if ignores_backup_spec && may_select_cluster(target) {
+        TransformEffect::BackupBlock
+    } else {
+        TransformEffect::Other
+    }
 }
 
 /// Returns whether a selector with `group` and `kind` may select a cluster.
 pub(super) fn may_select_cluster(selector: &Value) -> bool {
-    may_be(selector.get("group"), PXC_GROUP) && may_be(selector.get("kind"), PXC_KIND)
+    may_match(selector.get("group"), PXC_GROUP) && may_match(selector.get("kind"), PXC_KIND)
 }
 
 /// Returns whether a patch entry can select neither a cluster nor a Secret.
 pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
     let is_unrelated = |selector: &Value| {
-        let may_select_secret = may_be(selector.get("group"), "") && may_be(selector.get("kind"), "Secret");
+        let may_select_secret = may_match(selector.get("group"), "") && may_match(selector.get("kind"), "Secret");
         !may_select_cluster(selector) && !may_select_secret
     };
 
     match (&entry["target"], &entry["patch"]) {
-        (Value::Null, Value::String(text)) => yaml::documents(text).is_ok_and(|all| all.iter().all(is_unrelated)),
+        (Value::Null, Value::String(text)) => {
+            yaml::documents(text).is_ok_and(|documents| documents.iter().all(is_unrelated))
+        }
         (Value::Null, _) => is_unrelated(entry),
         (target, _) => is_unrelated(target),
     }
 }
 
-/// Returns whether a selector, an anchored regular expression, may select a word; plain words select themselves.
-fn may_be(selector: Option<&Value>, word: &str) -> bool {
+/// Returns whether `selector`, a literal or an anchored regular expression, may match `name`. An empty one matches all.
+fn may_match(selector: Option<&Value>, name: &str) -> bool {
     match selector.and_then(Value::as_str) {
         None | Some("") => true,
         Some(text) if text.chars().all(|c| c.is_ascii_alphanumeric() || c == '.' || c == '-') && text != ".*" => {
-            text == word
+            text == name
         }
         // Argo CD reads these as globs, and Flux may substitute a variable.
         Some(pattern) if pattern.contains(['$', '*', '?', '{']) => true,
-        Some(pattern) => Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(word)),
+        Some(pattern) => Regex::new(&format!("^(?:{pattern})$")).ok().is_none_or(|regex| regex.is_match(name)),
     }
 }
 
-/// Returns whether a patch can change the backup block of the object it applies to.
-fn touches_block(patch: &Value) -> bool {
+/// Returns whether a JSON patch (array) or a strategic merge patch (object) may change `spec.backup`.
+fn may_change_backup_spec(patch: &Value) -> bool {
     match patch {
-        Value::Array(operations) => operations.iter().any(|operation| match paths(operation) {
-            Some(paths) => paths.into_iter().any(covers_block),
+        Value::Array(operations) => operations.iter().any(|operation| match changed_paths(operation) {
+            Some(paths) => paths.into_iter().any(overlaps_backup_spec),
             None => true,
         }),
         Value::Object(fields) => match fields.get("spec") {
@@ -100,8 +142,8 @@ fn touches_block(patch: &Value) -> bool {
     }
 }
 
-/// Returns the paths an operation of a JSON patch changes; `None` when it is none.
-fn paths(operation: &Value) -> Option<Vec<&str>> {
+/// Returns the paths that a JSON patch operation changes, or `None` if it is malformed.
+fn changed_paths(operation: &Value) -> Option<Vec<&str>> {
     let path = operation.get("path")?.as_str()?;
     match operation.get("op")?.as_str()? {
         "test" => Some(Vec::new()),
@@ -110,17 +152,18 @@ fn paths(operation: &Value) -> Option<Vec<&str>> {
     }
 }
 
-/// Returns whether a JSON pointer names the block, something in it, or something it is part of.
-fn covers_block(pointer: &str) -> bool {
-    let is_under =
-        |path: &str, top: &str| path.strip_prefix(top).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'));
-    is_under(pointer, BLOCK) || is_under(BLOCK, pointer)
+/// Returns whether a JSON pointer is `/spec/backup`, a field inside it, or one of its parents.
+fn overlaps_backup_spec(pointer: &str) -> bool {
+    let is_under = |path: &str, parent: &str| {
+        path.strip_prefix(parent).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    is_under(pointer, BACKUP_POINTER) || is_under(BACKUP_POINTER, pointer)
 }
 
 /// Returns whether a JSON patch changes the name; a merge patch cannot, without `allowNameChange`.
-fn renames(patch: &Value) -> bool {
+fn changes_name(patch: &Value) -> bool {
     let operations = patch.as_array().into_iter().flatten();
-    operations.filter_map(paths).flatten().any(|path| ["", "/metadata", "/metadata/name"].contains(&path))
+    operations.filter_map(changed_paths).flatten().any(|path| ["", "/metadata", "/metadata/name"].contains(&path))
 }
 
 #[cfg(test)]
@@ -136,7 +179,7 @@ mod tests {
     fn json_patches_are_judged_by_path_and_target() {
         use TransformEffect::{BackupBlock, Names, Other};
         let pxc = || json!({"kind": "PerconaXtraDBCluster"});
-        for (patch, target, want) in [
+        for (patch, target, expected) in [
             ("- {op: replace, path: /spec/backup/pitr/enabled, value: true}", pxc(), BackupBlock),
             ("- {op: replace, path: /spec, value: {}}", pxc(), BackupBlock),
             ("- {op: add, path: /spec/backupX, value: 1}", pxc(), Other),
@@ -150,7 +193,7 @@ mod tests {
             ("- [", pxc(), BackupBlock),
             ("- just text", pxc(), BackupBlock),
         ] {
-            assert_eq!(effect(patch, &target), want, "{patch} on {target}");
+            assert_eq!(effect(patch, &target), expected, "{patch} on {target}");
         }
     }
 
@@ -173,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn ignored_fields_never_reach_the_cluster() {
+    fn ignore_rule_matters_only_if_it_covers_the_backup_spec() {
         let group = "pxc.percona.com";
         let rule = json!({"group": group, "kind": "PerconaXtraDBCluster", "jsonPointers": ["/spec/backup/schedule"]});
         assert_eq!(ignored_fields_effect(&rule, Some(&rule)), TransformEffect::BackupBlock);

@@ -1,25 +1,25 @@
-//! The way down: links, ways out of the tree, every file that a build reads.
+//! Tests for listing the files that a build reads, including symbolic links and paths that leave the repository.
 
 use super::*;
 
 #[test]
-fn links_are_followed_up_and_down() {
-    let tree = Tree::of(&[("real/cr.yaml", CR), ("real/kustomization.yaml", "resources: [cr.yaml]")])
-        .link("overlay/base", "../real")
-        .link("overlay/cr2.yaml", "../real/cr.yaml");
-    let mut tree = tree;
+fn symbolic_links_are_followed_for_roots_and_build_inputs() {
+    let mut tree = TestRepo::new(&[("real/cr.yaml", CLUSTER), ("real/kustomization.yaml", "resources: [cr.yaml]")])
+        .with_link("overlay/base", "../real")
+        .with_link("overlay/cr2.yaml", "../real/cr.yaml");
     let kustomization = b"resources: [base]\npatches: [{path: cr2.yaml}]".to_vec();
     tree.files.0.insert("overlay/kustomization.yaml".to_owned(), kustomization);
-    assert_eq!(roots(&tree.survey()), "overlay");
+
+    assert_eq!(root_paths(&tree.discover()), "overlay");
     assert_eq!(
-        tree.closure("overlay"),
+        tree.build_inputs("overlay"),
         "overlay/base overlay/cr2.yaml overlay/kustomization.yaml real/cr.yaml real/kustomization.yaml"
     );
 }
 
 #[test]
-fn ways_out_of_the_tree_are_refused() {
-    for (entry, want) in [
+fn paths_outside_the_repository_and_unusable_entries_are_refused() {
+    for (entry, expected) in [
         ("../../etc/passwd", "leaves the repository (in `a/kustomization.yaml`)"),
         ("/etc/passwd", "is not a path inside the repository (in `a/kustomization.yaml`)"),
         ("https://example.com/x.yaml", "remote base `https://example.com/x.yaml` in `a/kustomization.yaml`"),
@@ -30,17 +30,19 @@ fn ways_out_of_the_tree_are_refused() {
         ("module", "`a/module` is a submodule"),
         ("folder", "folder `a/folder` has no kustomization (in `a/kustomization.yaml`)"),
     ] {
+        // `E` is replaced by the entry.
         for field in
             ["resources: [E]", "transformers: [E]", "patches: [{path: E}]", "configMapGenerator: [{files: [k=E]}]"]
         {
-            if !field.contains('{') || !["module", "folder"].contains(&entry) {
+            let accepts_folders = !field.contains('{');
+            if accepts_folders || !["module", "folder"].contains(&entry) {
                 let text = field.replace('E', entry);
-                let mut tree = Tree::of(&[("a/kustomization.yaml", &text), ("a/folder/x.yaml", "x: 1")])
-                    .link("a/out.yaml", "../../x")
-                    .link("a/abs.yaml", "/etc/passwd")
-                    .link("a/round.yaml", "round.yaml");
+                let mut tree = TestRepo::new(&[("a/kustomization.yaml", &text), ("a/folder/x.yaml", "x: 1")])
+                    .with_link("a/out.yaml", "../../x")
+                    .with_link("a/abs.yaml", "/etc/passwd")
+                    .with_link("a/round.yaml", "round.yaml");
                 tree.links.insert("a/module".to_owned(), Entry::Submodule);
-                assert!(tree.refusal("a").contains(want), "{text}: {}", tree.refusal("a"));
+                assert!(tree.build_inputs_error("a").contains(expected), "{text}: {}", tree.build_inputs_error("a"));
             }
         }
     }
@@ -50,14 +52,14 @@ fn ways_out_of_the_tree_are_refused() {
 fn texts_that_only_look_like_paths_are_left_alone() {
     let text = "commonAnnotations: {v: vendor/thing, a: /etc/passwd, b: ../../../x, c: 'https://x'}\nresources: [missing.yaml]\n\
                 configMapGenerator: [{literals: [x=../../../y]}]\npatches: [{patch: '[{\"path\": \"/spec\"}]'}]\n";
-    let mut tree = Tree::of(&[("kustomization.yaml", text)]);
+    let mut tree = TestRepo::new(&[("kustomization.yaml", text)]);
     tree.links.insert("vendor".to_owned(), Entry::Submodule);
-    assert_eq!(tree.closure(""), "kustomization.yaml");
+    assert_eq!(tree.build_inputs(""), "kustomization.yaml");
 }
 
 #[test]
-fn every_file_a_build_reads_is_in_the_closure() {
-    let tree = Tree::of(&[
+fn lists_exactly_the_files_that_a_build_reads() {
+    let tree = TestRepo::new(&[
         (
             "a/kustomization.yaml",
             "resources: [../b, r.yaml]\ncomponents: [c]\npatches: [{path: p.yaml}]\n\
@@ -88,18 +90,19 @@ fn every_file_a_build_reads_is_in_the_closure() {
         ("d/one.yaml", ""),
         ("d/two.yaml", ""),
     ]);
-    let needed = tree.closure("a");
+    let inputs = tree.build_inputs("a");
     let all = tree.paths();
-    let left: Vec<_> = all.iter().map(|(path, _)| path).filter(|path| !needed.split(' ').any(|n| n == *path)).collect();
-    assert_eq!(left, ["a/not-me.yaml", "d/two.yaml"]);
+    let unused: Vec<_> =
+        all.iter().map(|(path, _)| path).filter(|path| !inputs.split(' ').any(|input| input == *path)).collect();
+    assert_eq!(unused, ["a/not-me.yaml", "d/two.yaml"]);
 }
 
 #[test]
 fn a_yaml_bomb_is_refused_before_any_program_sees_it() {
     let level = |level: usize| format!("a{level}: &a{level} [{}]\n", vec![format!("*a{}", level - 1); 9].join(", "));
     let bomb = format!("a0: &a0 [x, x, x]\n{}", (1..12).map(level).collect::<String>());
-    let tree = Tree::of(&[("a/kustomization.yaml", &bomb)]);
+    let tree = TestRepo::new(&[("a/kustomization.yaml", &bomb)]);
     let started = std::time::Instant::now();
-    assert!(tree.refusal("a").contains("`a/kustomization.yaml`"));
+    assert!(tree.build_inputs_error("a").contains("`a/kustomization.yaml`"));
     assert!(started.elapsed().as_secs() < 2);
 }

@@ -1,8 +1,12 @@
-//! Decides from Git whether two folders are deployed to the same site.
+//! Decides whether two folders are deployed to the same site (Kubernetes cluster), to match a Secret to its database.
+//!
+//! Comparing [`Site`](crate::discovery::Site) values is not enough for this: separate files in one bootstrap folder can
+//! be different `Site`s, and a folder without a Flux or Argo CD object has none. This module groups entry points by
+//! folder, also uses kubeconfig contexts and cluster names, and can answer "unknown".
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::manifests::Bundle;
+use super::manifests::DeployUnit;
 use super::{SecretTree, ancestors};
 use crate::discovery::Owner;
 use crate::model::cluster::ClusterId;
@@ -10,7 +14,7 @@ use crate::model::path::RepoPath;
 
 /// How the sites of two folders relate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Relation {
+pub(super) enum SiteRelation {
     Same,
     Different,
     /// Different entry points deploy the folders, which usually means different sites.
@@ -18,7 +22,7 @@ pub(super) enum Relation {
     Unknown,
 }
 
-/// The start of a chain of controller objects. Everything that it leads to runs on one site.
+/// The start of a chain of Flux or Argo CD objects. Everything that it deploys is expected to run on one site.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct EntryPoint {
     /// The folder of the topmost controller object.
@@ -29,20 +33,21 @@ struct EntryPoint {
 
 /// The evidence about the site of a root with clusters.
 #[derive(Default)]
-struct RootSite {
+struct SiteEvidence {
     context: Option<String>,
     /// `NAMESPACE/NAME` of each cluster.
     clusters: BTreeSet<String>,
     entry_points: BTreeSet<EntryPoint>,
 }
 
+/// The evidence about the sites of all roots.
 #[derive(Default)]
 pub(super) struct SiteMap {
-    roots: BTreeMap<RepoPath, RootSite>,
+    roots: BTreeMap<RepoPath, SiteEvidence>,
     /// For the file of a controller object, the files of the controller objects that deploy it.
     parents: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
     /// Entry points that lead to several sites, and so prove nothing.
-    mixed: BTreeSet<EntryPoint>,
+    multi_site_entry_points: BTreeSet<EntryPoint>,
 }
 
 impl SiteMap {
@@ -65,21 +70,22 @@ impl SiteMap {
             }
         }
 
-        // One site has one context, one controller object of each name, and one cluster of each name.
+        // A site has one context, and its owners and clusters have unique names. An entry point that leads to two
+        // different values for one of these must serve several sites.
         let mut seen = BTreeMap::new();
         for (root, owner) in owners() {
             let entry_points = map.find_entry_points(owner);
-            let mut facts = vec![(owner.object.clone(), owner.file.to_string())];
+            let mut unique_values = vec![(owner.object.clone(), owner.file.to_string())];
             if let Some(site) = map.roots.get_mut(&root.path) {
                 site.entry_points.extend(entry_points.iter().cloned());
-                facts.extend(site.clusters.iter().map(|name| (name.clone(), root.path.to_string())));
-                facts.extend(site.context.clone().map(|context| ("context".to_owned(), context)));
+                unique_values.extend(site.clusters.iter().map(|name| (name.clone(), root.path.to_string())));
+                unique_values.extend(site.context.clone().map(|context| ("context".to_owned(), context)));
             }
 
             for entry_point in entry_points {
-                for (name, value) in &facts {
+                for (name, value) in &unique_values {
                     if seen.entry((entry_point.clone(), name.clone())).or_insert_with(|| value.clone()) != value {
-                        map.mixed.insert(entry_point.clone());
+                        map.multi_site_entry_points.insert(entry_point.clone());
                     }
                 }
             }
@@ -87,64 +93,68 @@ impl SiteMap {
         map
     }
 
-    /// Relates a bundle to the site of a cluster.
-    pub(super) fn relate(&self, cluster: &ClusterId, bundle: &Bundle) -> Relation {
-        if bundle.is_built {
-            let entry_points = bundle.owner.as_ref().map(|owner| self.find_entry_points(owner)).unwrap_or_default();
-            return self.relate_root(cluster, &bundle.path, &entry_points);
+    /// Compares the site of `unit` with the site of `cluster`.
+    pub(super) fn relate(&self, cluster: &ClusterId, unit: &DeployUnit) -> SiteRelation {
+        if unit.is_built {
+            let entry_points = unit.owner.as_ref().map(|owner| self.find_entry_points(owner)).unwrap_or_default();
+            return self.relate_root(cluster, &unit.path, &entry_points);
         }
 
         // A file that no build reads belongs to the root beside it. In a subfolder, it may be meant for any site.
-        let Some(root) = ancestors(&bundle.path).find(|folder| self.roots.contains_key(folder)) else {
-            return Relation::Unknown;
+        let Some(root) = ancestors(&unit.path).find(|folder| self.roots.contains_key(folder)) else {
+            return SiteRelation::Unknown;
         };
         match self.relate_root(cluster, &root, &self.roots[&root].entry_points) {
-            Relation::Same if root != bundle.path => Relation::Unknown,
+            SiteRelation::Same if root != unit.path => SiteRelation::Unknown,
             relation => relation,
         }
     }
 
-    pub(super) fn relate_clusters(&self, one: &ClusterId, other: &ClusterId) -> Relation {
+    pub(super) fn relate_clusters(&self, cluster: &ClusterId, other: &ClusterId) -> SiteRelation {
         let site = self.roots.get(&other.root);
-        site.map_or(Relation::Unknown, |site| self.relate_root(one, &other.root, &site.entry_points))
+        site.map_or(SiteRelation::Unknown, |site| self.relate_root(cluster, &other.root, &site.entry_points))
     }
 
     /// Returns whether a folder holds the root or entry point of this cluster, and none of another site's cluster.
     pub(super) fn is_exclusive_folder(&self, cluster: &ClusterId, folder: &RepoPath) -> bool {
-        let holds = |root: &RepoPath, site: &RootSite| {
+        let is_inside = |root: &RepoPath, site: &SiteEvidence| {
             root.is_in(folder) || site.entry_points.iter().any(|entry_point| entry_point.folder.is_in(folder))
         };
-        let mut inside = self.roots.iter().filter(|(root, site)| holds(root, site));
+        let mut inside = self.roots.iter().filter(|(root, site)| is_inside(root, site));
 
-        self.roots.get(&cluster.root).is_some_and(|site| holds(&cluster.root, site))
-            && inside.all(|(root, site)| self.relate_root(cluster, root, &site.entry_points) == Relation::Same)
+        self.roots.get(&cluster.root).is_some_and(|site| is_inside(&cluster.root, site))
+            && inside.all(|(root, site)| self.relate_root(cluster, root, &site.entry_points) == SiteRelation::Same)
     }
 
-    fn relate_root(&self, cluster: &ClusterId, root: &RepoPath, entry_points: &BTreeSet<EntryPoint>) -> Relation {
+    fn relate_root(&self, cluster: &ClusterId, root: &RepoPath, entry_points: &BTreeSet<EntryPoint>) -> SiteRelation {
         if cluster.root == *root {
-            return Relation::Same;
+            return SiteRelation::Same;
         }
-        let Some(own) = self.roots.get(&cluster.root) else { return Relation::Unknown };
+        let Some(site) = self.roots.get(&cluster.root) else { return SiteRelation::Unknown };
 
         if let Some(other) = self.roots.get(root) {
-            match own.context.as_ref().zip(other.context.as_ref()) {
-                _ if !own.clusters.is_disjoint(&other.clusters) => return Relation::Different,
-                Some((own, other)) if own == other => return Relation::Same,
-                Some(_) => return Relation::Different,
-                None => {}
+            // Two clusters with the same namespace and name cannot run on one site.
+            if !site.clusters.is_disjoint(&other.clusters) {
+                return SiteRelation::Different;
+            }
+            if let (Some(context), Some(other_context)) = (&site.context, &other.context) {
+                return if context == other_context { SiteRelation::Same } else { SiteRelation::Different };
             }
         }
 
-        if own.entry_points.intersection(entry_points).any(|common| !self.mixed.contains(common)) {
-            Relation::Same
-        } else if own.entry_points.is_empty() || entry_points.is_empty() || !own.entry_points.is_disjoint(entry_points)
+        if site.entry_points.intersection(entry_points).any(|common| !self.multi_site_entry_points.contains(common)) {
+            SiteRelation::Same
+        } else if site.entry_points.is_empty()
+            || entry_points.is_empty()
+            || !site.entry_points.is_disjoint(entry_points)
         {
-            Relation::Unknown
+            SiteRelation::Unknown
         } else {
-            Relation::DeployedSeparately
+            SiteRelation::DeployedSeparately
         }
     }
 
+    /// Walks up from `owner` to the objects that nothing else deploys.
     fn find_entry_points(&self, owner: &Owner) -> BTreeSet<EntryPoint> {
         let spec = &owner.manifest["spec"];
         let destination =

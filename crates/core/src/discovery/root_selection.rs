@@ -1,0 +1,230 @@
+//! Chooses the roots (folders that are deployed as a unit) for each cluster manifest.
+//!
+//! A folder that Flux or Argo CD deploys is preferred. If there is none, the top-level kustomizations that include the
+//! manifest are used. An unreadable root produces a warning and does not block the others.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::deployment::Deployment;
+use super::{CreatedKustomization, Root, SurveyedTree, plain};
+use crate::failure::Failure;
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+
+/// Whether a selection includes roots with unreadable files.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum UnreadableRoots {
+    Keep,
+    Skip,
+}
+
+/// The roots chosen so far, and the problems to report about them.
+pub(super) struct RootSelection<'a> {
+    tree: &'a SurveyedTree<'a>,
+    policy: UnreadableRoots,
+    roots: BTreeMap<RepoPath, Root>,
+    /// The error of each unreadable root.
+    unreadable: BTreeMap<RepoPath, Failure>,
+    /// Cluster manifests that nothing includes or deploys.
+    unreached: Vec<RepoPath>,
+    /// Top-level kustomizations that were passed over because a controller deploys their cluster from another folder.
+    left_out: BTreeSet<RepoPath>,
+    /// Notes about sources that are only assumed to be this repository.
+    assumptions: BTreeSet<String>,
+    /// The folders without a kustomization that have already been listed.
+    plain_folders: BTreeSet<RepoPath>,
+}
+
+impl<'a> RootSelection<'a> {
+    /// Selects the roots of every cluster in `tree`.
+    pub(super) fn for_clusters(tree: &'a SurveyedTree<'a>, policy: UnreadableRoots) -> anyhow::Result<Self> {
+        let mut selection = Self {
+            tree,
+            policy,
+            roots: BTreeMap::new(),
+            unreadable: BTreeMap::new(),
+            unreached: Vec::new(),
+            left_out: BTreeSet::new(),
+            assumptions: BTreeSet::new(),
+            plain_folders: BTreeSet::new(),
+        };
+        for (file, error) in &tree.scan.clusters {
+            selection.add_cluster_file(file, error.is_some())?;
+        }
+        Ok(selection)
+    }
+
+    /// Adds the roots that contain `file`. `is_broken` means that the file mentions a cluster but cannot be parsed.
+    fn add_cluster_file(&mut self, file: &RepoPath, is_broken: bool) -> anyhow::Result<()> {
+        let includers = self.tree.graph.includers(file);
+        let top_level = self.tree.top_level_kustomizations(&includers);
+        if self.add_owned(file, &includers)? {
+            for folder in top_level.into_iter().filter(|folder| !self.roots.contains_key(folder)) {
+                if let Some(failure) = self.tree.graph.find_build_error(&folder) {
+                    self.unreadable.insert(folder, failure);
+                } else {
+                    self.left_out.insert(folder);
+                }
+            }
+        } else if !top_level.is_empty() {
+            for folder in top_level {
+                self.get_or_add_root(&folder);
+            }
+        } else if let Some(folder) = includers.iter().find(|folder| self.tree.graph.includers(folder).contains(*folder))
+        {
+            // An include cycle has no top-level kustomization. Add one of its members, so that the cycle is reported.
+            self.get_or_add_root(folder);
+        } else if !is_broken && !self.tree.is_rendered_elsewhere(file) {
+            self.unreached.push(file.clone());
+        }
+        Ok(())
+    }
+
+    /// Adds the roots through which a controller deploys `file`. Returns whether there are any.
+    fn add_owned(&mut self, file: &RepoPath, includers: &BTreeSet<RepoPath>) -> anyhow::Result<bool> {
+        let tree = self.tree;
+        let mut is_owned = false;
+        for deployment in tree.owners.deployments_reaching(file, includers) {
+            for folder in tree.kustomizations_built_by(deployment, includers) {
+                self.add_kustomization(&folder, deployment)?;
+                is_owned = true;
+            }
+            if tree.is_plain(deployment) && plain::applies(deployment, file, &tree.graph) {
+                self.add_plain(deployment)?;
+                is_owned = true;
+            }
+        }
+        Ok(is_owned)
+    }
+
+    /// Adds a kustomization that a controller deploys.
+    pub(super) fn add_kustomization(&mut self, folder: &RepoPath, deployment: &Deployment) -> anyhow::Result<()> {
+        let owner = deployment.owner(self.tree.scan.files)?;
+        if let Some(root) = self.get_or_add_root(folder) {
+            root.add_owner(owner);
+            self.assumptions.extend(deployment.assumption());
+        }
+        Ok(())
+    }
+
+    /// Adds a folder of plain manifests that a controller deploys.
+    pub(super) fn add_plain(&mut self, deployment: &Deployment) -> anyhow::Result<()> {
+        let folder = &deployment.folder;
+        if self.plain_folders.insert(folder.clone()) {
+            let root = self.tree.list_plain_root(folder)?;
+            let error = root.manifests.iter().find_map(|file| self.tree.graph.broken.get(file));
+            if self.policy == UnreadableRoots::Skip
+                && let Some(failure) = error
+            {
+                self.unreadable.insert(folder.clone(), failure.clone());
+            } else {
+                self.roots.insert(folder.clone(), root);
+            }
+        }
+
+        if self.roots.contains_key(folder) {
+            self.assumptions.extend(deployment.assumption());
+        }
+        Ok(())
+    }
+
+    /// Falls back to the folders of the `unreached` manifests if no other roots were found.
+    ///
+    /// A kustomization that leeward created does not count: an incident in one plain folder must not hide the others.
+    fn add_unowned_plain(&mut self) -> anyhow::Result<()> {
+        for root in self.roots.values() {
+            if root.owner.is_some() || CreatedKustomization::read(self.tree.files(), &root.path)?.is_none() {
+                return Ok(());
+            }
+        }
+
+        let folders: BTreeSet<RepoPath> = self.unreached.iter().map(RepoPath::parent).collect();
+        for folder in folders {
+            if self.tree.graph.nodes.contains_key(&folder) {
+                self.get_or_add_root(&folder);
+            } else {
+                self.roots.insert(folder.clone(), self.tree.list_plain_root(&folder)?);
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the root at `folder`, adding it if necessary. Returns `None` if it is skipped as unreadable.
+    fn get_or_add_root(&mut self, folder: &RepoPath) -> Option<&mut Root> {
+        if !self.roots.contains_key(folder) {
+            if self.policy == UnreadableRoots::Skip
+                && let Some(failure) = self.tree.graph.find_build_error(folder)
+            {
+                self.unreadable.insert(folder.clone(), failure);
+                return None;
+            }
+            let kustomization = self.tree.graph.nodes.get(folder).and_then(|node| node.files.first()).cloned();
+            self.roots.insert(folder.clone(), Root::new(folder.clone(), kustomization));
+        }
+        self.roots.get_mut(folder)
+    }
+
+    /// Returns the roots, sorted by path, and the findings about them.
+    pub(super) fn finish(mut self) -> anyhow::Result<(Vec<Root>, Vec<Finding>)> {
+        let graph = &self.tree.graph;
+        // Report these folders if their kustomization is broken, because it might include a cluster.
+        let deployed = self.tree.owners.deployments.iter().map(|deployment| deployment.folder.clone());
+        for folder in deployed.chain(self.unreached.iter().map(RepoPath::parent)) {
+            if let Some(failure) = graph.broken.get(&folder) {
+                self.unreadable.entry(folder).or_insert_with(|| failure.clone());
+            }
+        }
+        self.unreached.retain(|file| !self.unreadable.contains_key(&file.parent()));
+        self.add_unowned_plain()?;
+        for root in self.roots.values_mut() {
+            self.tree.apply_load_restrictor(root);
+        }
+        let findings = self.findings();
+        Ok((self.roots.into_values().collect(), findings))
+    }
+
+    fn findings(&self) -> Vec<Finding> {
+        let mut findings: Vec<Finding> = self.roots.values().filter_map(ownership_finding).collect();
+        if self.tree.owners.reports_assumptions {
+            findings.extend(self.assumptions.iter().map(|message| Finding::note("source-assumed", message.clone())));
+        }
+        findings.extend(self.unreadable.iter().map(|(folder, failure)| {
+            let message = format!("`{folder}` is left out: {}", failure.fact);
+            let finding = Finding::warn("kustomization-unreadable", message);
+            match &failure.hint {
+                Some(hint) => finding.hint(hint.clone()),
+                None => finding,
+            }
+        }));
+        let is_known = |folder: &&RepoPath| self.roots.contains_key(*folder) || self.unreadable.contains_key(*folder);
+        findings.extend(self.left_out.iter().filter(|folder| !is_known(folder)).map(|folder| {
+            let message = format!(
+                "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD Application in this repository deploys it"
+            );
+            Finding::warn("root-left-out", message).hint(format!("--cluster {folder}:NAMESPACE/NAME"))
+        }));
+        findings.extend(self.unreached.iter().map(|file| {
+            let message = format!("`{file}` has a cluster that is not deployed: nothing includes the file");
+            Finding::note("cluster-unreached", message)
+        }));
+        findings
+    }
+}
+
+/// Reports a kustomization that has no owner, or a root that has several.
+fn ownership_finding(root: &Root) -> Option<Finding> {
+    let path = &root.path;
+    if root.owner.is_none() && root.kustomization.is_some() {
+        let message = format!(
+            "no Flux Kustomization or Argo CD Application deploys `{path}`: assuming that something else does, since no kustomization includes it"
+        );
+        return Some(Finding::note("root-unowned", message));
+    }
+    if root.other_owners.is_empty() {
+        return None;
+    }
+    let names: Vec<String> = root.owners().map(|owner| format!("{} `{}`", owner.controller, owner.object)).collect();
+    let message =
+        format!("`{path}` is deployed by several objects, so a change affects all of them: {}", names.join(", "));
+    Some(Finding::warn("root-shared", message))
+}

@@ -1,0 +1,188 @@
+//! Indexes a Git tree once, and answers queries about its roots: the folders that are deployed as a unit.
+
+use std::collections::BTreeSet;
+
+use super::deployment::Deployment;
+use super::graph::IncludeGraph;
+use super::owners::Owners;
+use super::plain::FolderLister;
+use super::resolve::{PathKind, Resolved, resolve};
+use super::root_selection::{RootSelection, UnreadableRoots};
+use super::scan::TreeScan;
+use super::source_ignore::SourceIgnore;
+use super::{Controller, Root, Survey, incidents, kustomization, plain};
+use crate::failure::refused;
+use crate::kustomize::files::{Entry, Files};
+use crate::kustomize::restrict::Restrictor;
+use crate::model::path::RepoPath;
+
+/// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
+// RENAME: IndexedTree
+pub struct SurveyedTree<'a> {
+    paths: &'a [(String, Entry)],
+    pub(super) scan: TreeScan<'a>,
+    pub(super) graph: IncludeGraph,
+    pub(super) owners: Owners,
+    ignore: SourceIgnore,
+    /// The files that contain a cluster, or seem to.
+    cluster_files: BTreeSet<RepoPath>,
+}
+
+impl<'a> SurveyedTree<'a> {
+    /// Indexes a tree. `remotes` are the Git URLs of its repository.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn read(files: &'a dyn Files, paths: &'a [(String, Entry)], remotes: &[String]) -> anyhow::Result<Self> {
+        let scan = TreeScan::read(files, paths)?;
+        let graph = IncludeGraph::build(&scan)?;
+        let owners = super::owners::find(&scan, remotes, &graph)?;
+        let ignore = SourceIgnore::read(&scan)?;
+        let cluster_files = scan.clusters.iter().map(|(file, _)| file.clone()).collect();
+        Ok(Self { paths, scan, graph, owners, ignore, cluster_files })
+    }
+
+    /// Returns the files of the tree.
+    pub fn files(&self) -> &'a dyn Files {
+        self.scan.files
+    }
+
+    /// Lists the files that controllers would apply from `folder` if it had no kustomization.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    pub fn list_plain_root(&self, folder: &RepoPath) -> anyhow::Result<Root> {
+        let only_folder = BTreeSet::from([folder.clone()]);
+        let mut deployments = self.owners.deployments_reaching(folder, &BTreeSet::new());
+        deployments.retain(|deployment| {
+            deployment.folder == *folder || !self.kustomizations_built_by(deployment, &only_folder).is_empty()
+        });
+        // Put an owner with `forced_plain_by` first, because the error about that field names the first owner.
+        deployments.sort_by_key(|deployment| deployment.claim.fixed_by.is_none());
+
+        let lister = FolderLister {
+            scan: &self.scan,
+            graph: &self.graph,
+            ignore: &self.ignore,
+            cluster_files: &self.cluster_files,
+        };
+        let mut root = lister.list_root(folder, &deployments)?;
+        for deployment in deployments {
+            root.add_owner(deployment.owner(self.scan.files)?);
+        }
+
+        self.apply_load_restrictor(&mut root);
+        Ok(root)
+    }
+
+    /// Finds the roots that contain a cluster, and the recorded incidents.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    // RENAME: discover
+    pub fn survey(&self) -> anyhow::Result<Survey> {
+        let (roots, mut findings) = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
+        if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
+            findings.extend(self.owners.findings());
+        }
+        Ok(Survey { roots, findings, incidents: incidents(self.scan.files, self.paths)? })
+    }
+
+    /// Returns every root that a controller deploys or that contains a cluster.
+    /// Unreadable roots are included, so that they do not look deleted.
+    ///
+    /// # Errors
+    /// Fails when a file cannot be read.
+    // RENAME: deployed_roots
+    pub fn deployed(&self) -> anyhow::Result<Vec<Root>> {
+        let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
+        let kustomizations = self.graph.nodes.keys().cloned().collect();
+        for deployment in &self.owners.deployments {
+            for folder in self.kustomizations_built_by(deployment, &kustomizations) {
+                selection.add_kustomization(&folder, deployment)?;
+            }
+            if self.is_plain(deployment) {
+                selection.add_plain(deployment)?;
+            }
+        }
+        let (roots, _findings) = selection.finish()?;
+        Ok(roots)
+    }
+
+    /// Returns the root at `path` with its owners, even if it cannot be built.
+    ///
+    /// # Errors
+    /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
+    // RENAME: root_at
+    pub fn named_root(&self, path: &RepoPath) -> anyhow::Result<Root> {
+        let files = self.scan.files;
+        let Some(Resolved { real, kind: PathKind::Folder, .. }) = resolve(files, path)? else {
+            return Err(refused(format!("no folder `{path}` in the tree"))
+                .hint("--cluster ROOT:NAMESPACE/NAME")
+                .into());
+        };
+        let kustomization = kustomization::in_folder(files, &real)?;
+        let mut root = Root::new(real, kustomization);
+        for deployment in self.owners.deployments_reaching(&root.path, &BTreeSet::new()) {
+            if deployment.folder == root.path && self.is_plain(deployment) {
+                return self.list_plain_root(&root.path);
+            }
+            if !self.kustomizations_built_by(deployment, &BTreeSet::from([root.path.clone()])).is_empty() {
+                root.add_owner(deployment.owner(self.scan.files)?);
+            }
+        }
+        if root.kustomization.is_none() && root.owner.is_none() {
+            root = self.list_plain_root(&root.path)?;
+            let is_standalone = |file: &&RepoPath| file.is_in(&root.path) && self.graph.includers(file).is_empty();
+            root.cluster_manifests = self.cluster_files.iter().filter(is_standalone).cloned().collect();
+            if root.cluster_manifests.is_empty() {
+                let message = format!("`{}` has neither a kustomization nor a manifest of a cluster", root.path);
+                return Err(refused(message).hint("--cluster ROOT:NAMESPACE/NAME").into());
+            }
+        }
+        self.apply_load_restrictor(&mut root);
+        Ok(root)
+    }
+
+    /// Lets the root's build read files outside its folder if Argo CD is configured to allow that.
+    pub(super) fn apply_load_restrictor(&self, root: &mut Root) {
+        if self.owners.allows_outside_files {
+            root.restrictor = Restrictor::None;
+        }
+    }
+
+    /// Returns those of `kustomizations` that the deployment builds directly.
+    pub(super) fn kustomizations_built_by(
+        &self,
+        deployment: &Deployment,
+        kustomizations: &BTreeSet<RepoPath>,
+    ) -> Vec<RepoPath> {
+        let top = &deployment.folder;
+        if deployment.is_built(&self.graph) {
+            return kustomizations.get(top).cloned().into_iter().collect();
+        }
+        if deployment.claim.owner.controller != Controller::Flux {
+            return Vec::new();
+        }
+        // In a plain folder, Flux builds the outermost kustomization of each subfolder.
+        let is_topmost = |folder: &&RepoPath| {
+            folder.is_in(top) && plain::outermost_kustomization(folder, top, &self.graph).as_ref() == Some(*folder)
+        };
+        let with_prefix =
+            kustomizations.range::<RepoPath, _>(top..).take_while(|folder| folder.as_str().starts_with(top.as_str()));
+        with_prefix.filter(is_topmost).cloned().collect()
+    }
+
+    /// Returns whether the controller reads the folder as plain manifests.
+    pub(super) fn is_plain(&self, deployment: &Deployment) -> bool {
+        let is_chart = deployment.claim.owner.controller == Controller::ArgoCd
+            && deployment.folder.join("Chart.yaml").is_ok_and(|file| self.scan.entries.contains_key(file.as_str()));
+        !deployment.is_built(&self.graph) && !is_chart
+    }
+
+    /// Returns those of `includers` that are not components and that no other kustomization includes.
+    pub(super) fn top_level_kustomizations(&self, includers: &BTreeSet<RepoPath>) -> Vec<RepoPath> {
+        let deployable = |folder: &&RepoPath| self.graph.nodes.get(folder).is_some_and(|node| !node.is_component);
+        includers.iter().filter(|folder| !self.graph.is_included(folder)).filter(deployable).cloned().collect()
+    }
+}
