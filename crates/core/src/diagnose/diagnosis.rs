@@ -129,6 +129,7 @@ fn build_diagnosis(
     }
     elsewhere.retain(|other| other.suspect.cause != Cause::Healthy);
     elsewhere.sort_by_key(|other| Reverse(other.suspect.confidence));
+
     let probes = summarize_probes(&evidence.logs);
     Diagnosis { leading, others, over: resolved, contradiction, places: probes, notes, site: context, elsewhere }
 }
@@ -160,9 +161,9 @@ fn may_concern_location(observed: &Observed, log: &Log, location: Option<&str>) 
 
 /// Returns the names of the storages at `location`: failing ones first, then those that a schedule uses.
 fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
-    let spec = observed.block.iter().flat_map(|spec| spec.storages.values());
+    let configured = observed.block.iter().flat_map(|spec| spec.storages.values());
     let mut storages: Vec<&str> =
-        spec.filter(|storage| storage.endpoint() == location).map(|storage| storage.name.as_str()).collect();
+        configured.filter(|storage| storage.endpoint() == location).map(|storage| storage.name.as_str()).collect();
     let backup_storages = observed.backups.iter().rev().map(|backup| backup.storage.as_str());
     for storage in backup_storages.filter(|storage| observed.place(storage) == location) {
         if !storages.contains(&storage) {

@@ -7,7 +7,7 @@ use super::cause::{Cause, Confidence};
 use super::chronology::mark_outdated;
 use super::evidence::{DatedLog, Form, Log, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
-use super::meaning::{Meaning, interpret, is_resolved, relevance};
+use super::meaning::{Meaning, Resolution, interpret, relevance, resolution};
 use super::outcome::{healthy_or_unknown, log_caveats};
 use super::ranking::{Clue, CluesByCause, Ranking};
 use super::suspect::Suspect;
@@ -29,6 +29,7 @@ pub(super) struct Judgement {
 /// Ranks the causes that `logs` point to. `hosts` tells the storages apart from other hosts.
 pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgement {
     let (logs, chronology_notes) = mark_outdated(logs, hosts);
+
     let mut active = CluesByCause::default();
     let mut resolved = CluesByCause::default();
     let mut has_undated_error = false;
@@ -36,14 +37,17 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
         for sighting in &log.sightings {
             let Some(mut meaning) = interpret(log, sighting, hosts) else { continue };
             let is_refuted = *has_later_success && meaning.cause.is_connection_failure();
-            let is_resolved =
-                if *is_outdated || is_refuted { Some(true) } else { is_resolved(log, sighting, meaning.cause) };
-            if is_resolved.is_none() {
+            let status = if *is_outdated || is_refuted {
+                Resolution::Resolved
+            } else {
+                resolution(log, sighting, meaning.cause)
+            };
+            if status == Resolution::Unknown {
                 // The error may already be resolved. Give it the lowest rank, so that it cannot be the leading cause.
                 has_undated_error = true;
                 meaning = Meaning { confidence: Confidence::Possible, relevance: Relevance::Unrelated, ..meaning };
             }
-            let clues = if is_resolved == Some(true) { &mut resolved } else { &mut active };
+            let clues = if status == Resolution::Resolved { &mut resolved } else { &mut active };
             clues.add(Clue { index, log, sighting, meaning });
         }
     }
@@ -65,7 +69,7 @@ pub(super) fn judge_logs(logs: &[DatedLog<'_>], hosts: &StorageHosts) -> Judgeme
     Judgement { leading, others: suspects, resolved, notes }
 }
 
-/// Returns every sighting with its log.
+/// Returns every sighting (group of matching lines) with its log.
 fn sightings<'a>(logs: &[&'a Log]) -> impl Iterator<Item = (&'a Log, &'a Sighting)> {
     logs.iter().flat_map(|log| log.sightings.iter().map(|sighting| (*log, sighting)))
 }

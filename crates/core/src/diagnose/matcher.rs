@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_people_chose_say_nothing() {
+    fn host_and_bucket_names_do_not_match() {
         let said = |line: &str| Matcher::get().rows(line).iter().map(|row| row.id).collect::<Vec<_>>();
         let refused = r#"Head "https://mysql-gcomm.example:9000/accessdenied-webhook/": dial tcp 10.0.0.1:9000: connect: connection refused"#;
         assert_eq!(said(refused), ["network-broken"]);

@@ -50,13 +50,14 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
     let limit = if may_affect_only_user { Confidence::Possible } else { max_confidence(log, cause) };
     let limit = log.about.at_most.unwrap_or(Confidence::Certain).min(limit);
     let confidence = limit.min(confidence);
-    match relevance(log, sighting, hosts) {
-        relevance @ Relevance::Unrelated => Some(Meaning { cause, confidence: Confidence::Possible, relevance }),
-        relevance @ Relevance::Service(service) => {
-            service.cause.map(|cause| Meaning { cause, confidence: Confidence::Likely.min(confidence), relevance })
-        }
-        relevance @ Relevance::Storage => Some(Meaning { cause, confidence, relevance }),
-    }
+
+    let relevance = relevance(log, sighting, hosts);
+    let (cause, confidence) = match relevance {
+        Relevance::Storage => (cause, confidence),
+        Relevance::Service(service) => (service.cause?, confidence.min(Confidence::Likely)),
+        Relevance::Unrelated => (cause, Confidence::Possible),
+    };
+    Some(Meaning { cause, confidence, relevance })
 }
 
 /// Returns whether a storage error really concerns a storage, judging by the host that it mentions.
@@ -82,11 +83,8 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
         commands.flat_map(|other| other.lines.iter().map(|line| (line.number, other.signature.says))).collect();
     let is_manual = |line: &Line| {
         let distance = |position: u64| line.number.abs_diff(position);
-        match commands
-            .iter()
-            .filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE)
-            .min_by_key(|(position, _)| distance(*position))
-        {
+        let nearby = commands.iter().filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
+        match nearby.min_by_key(|(position, _)| distance(*position)) {
             Some((_, says)) => *says == Says::Typed && sighting.at.is_none(),
             None => MANUAL_CLIENT_PHRASES.split('|').any(|phrase| line.text.contains(phrase)),
         }
@@ -128,6 +126,7 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
     let uploaded = if sighting.is_from_collector { log.binlog_at } else { log.progress_at };
+    // S3 numbers parts from 1 (first group), and xbcloud from 0 (second group).
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
         (None, Some(number)) => number.as_str().bytes().any(|digit| digit != b'0'),
@@ -145,16 +144,26 @@ pub(super) fn collector_fails(log: &Log) -> bool {
     collector_sightings.any(|sighting| is_error(sighting.signature.says) && sighting.last > log.binlog_at)
 }
 
-/// Returns whether a later success in the log resolves the error.
-/// Returns `None` if another pod succeeded and the order of the two events is unknown.
-pub(super) fn is_resolved(log: &Log, sighting: &Sighting, cause: Cause) -> Option<bool> {
+/// The state of an error at the end of its log.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Resolution {
+    Resolved,
+    Ongoing,
+    /// Another pod succeeded, but it is unknown whether that was before or after the error.
+    Unknown,
+}
+
+/// Checks whether a later success or upload in the log resolves the error.
+pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolution {
     let sightings_of = |says: Says| log.sightings.iter().filter(move |other| other.signature.says == says);
     let later: Vec<Option<bool>> = sightings_of(Says::Succeeded).map(|other| is_later(other, sighting)).collect();
     let has_succeeded = later.contains(&Some(true));
     let is_storage_error = cause.side() == Side::Storage;
     if sighting.is_from_collector {
         let uploads_resumed = log.binlog_at > sighting.last && is_storage_error;
-        return Some(uploads_resumed || (cause.is_connection_failure() && has_succeeded));
+        // A successful backup shows only that the storage is reachable, not that the collector works.
+        let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
+        return if is_resolved { Resolution::Resolved } else { Resolution::Ongoing };
     }
     let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
     let uploads_resumed =
@@ -162,11 +171,11 @@ pub(super) fn is_resolved(log: &Log, sighting: &Sighting, cause: Cause) -> Optio
     let is_same_pod = log.uploader == sighting.writer;
     let is_order_unknown = later.contains(&None) || (uploads_resumed && !is_same_pod);
     if has_succeeded || (uploads_resumed && is_same_pod) {
-        Some(true)
+        Resolution::Resolved
     } else if is_order_unknown {
-        None
+        Resolution::Unknown
     } else {
-        Some(false)
+        Resolution::Ongoing
     }
 }
 
@@ -176,11 +185,13 @@ pub(super) fn is_resolved(log: &Log, sighting: &Sighting, cause: Cause) -> Optio
 /// order means nothing, and a short time gap is not enough: pods that run in parallel can have different outcomes.
 fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
     let is_same_pod = sighting.writer == other.writer;
-    let times = sighting
-        .at
-        .zip(other.at)
-        .filter(|(sighting, other)| sighting.is_zoned == other.is_zoned && sighting.at != other.at);
-    let Some((time, other_time)) = times else { return is_same_pod.then_some(sighting.last > other.last) };
-    let is_later = time.is_after(other_time, SignedDuration::ZERO);
-    (is_same_pod || !is_later || time.is_after(other_time, SUPERSEDE_AFTER)).then_some(is_later)
+    if let (Some(time), Some(other_time)) = (sighting.at, other.at)
+        && time.is_zoned == other_time.is_zoned
+        && time.at != other_time.at
+    {
+        let is_later = time.is_after(other_time, SignedDuration::ZERO);
+        let may_be_parallel = !is_same_pod && is_later && !time.is_after(other_time, SUPERSEDE_AFTER);
+        return if may_be_parallel { None } else { Some(is_later) };
+    }
+    is_same_pod.then_some(sighting.last > other.last)
 }

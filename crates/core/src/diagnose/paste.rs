@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_wrapped_is_one_line_and_keeps_its_number() {
+    fn rejoins_wrapped_lines_and_keeps_line_numbers() {
         let lines: Vec<&str> = LOG.lines().collect();
         let hard = lines[0].as_bytes().chunks(60).map(|part| str::from_utf8(part).unwrap()).collect::<Vec<_>>();
         let text = unpasted(&format!("{}\n{}", hard.join("\n"), lines[1]));

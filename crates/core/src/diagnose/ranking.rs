@@ -105,6 +105,7 @@ impl<'a> CluesByCause<'a> {
         ranked.sort_by_key(|(rank, _)| Reverse(*rank));
         let has_relevant_cause = ranked.first().is_some_and(|(rank, _)| rank.priority > HostPriority::Unrelated);
         let mut suspects: Vec<Suspect> = ranked.into_iter().map(|(_, suspect)| suspect).collect();
+
         // Two causes with different remedies cannot both be certain.
         if let [first, second, ..] = &mut suspects[..]
             && first.cause.remedy() != second.cause.remedy()

@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn says_the_same_however_the_log_is_cut() {
+    fn result_does_not_depend_on_block_size() {
         let text = b"a\nb AccessDenied\nc\nfoo NoSuchBucket\nAccess Denied\xff\n\nlast RequestTimeTooSkewed";
         let want = vec![("denied", 2, 2, 5), ("no-such-bucket", 1, 4, 4), ("skewed", 1, 7, 7)];
         for block in [1, 2, 3, 7, 16, 1000] {
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_line_without_end_the_start_is_read_and_that_is_known() {
+    fn overlong_line_is_truncated_and_flagged() {
         let text = [b"AccessDenied ".to_vec(), vec![b'x'; 5 << 20], b" NoSuchBucket".to_vec()].concat();
         assert_eq!(scan(&text, 65_536), [("denied", 1, 1, 1)]);
         let mut scanner = Scanner::new("x");

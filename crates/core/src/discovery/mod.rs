@@ -62,7 +62,7 @@ pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 
 /// The roots and incidents found in a tree.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: Discovery
+// RENAME: RepoDiscovery
 pub struct Survey {
     /// The roots that contain a cluster, sorted by path.
     pub roots: Vec<Root>,
