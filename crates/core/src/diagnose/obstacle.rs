@@ -12,7 +12,7 @@ use super::observed::{BACKUPS, Observed};
 use super::suspect::Suspect;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
-use crate::model::shell::operand;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The waiting reasons of a container whose image cannot be pulled.
 const IMAGE_PULL_ERRORS: [&str; 2] = ["ErrImagePull", "ImagePullBackOff"];
@@ -113,7 +113,7 @@ fn check_collector(observed: &Observed) -> Option<Finding> {
         return Some(Finding::warn("collector-down", message).hint("spec.backup.pitr.enabled: false"));
     }
     let message = "point-in-time recovery is on, but the binlog collector has no pod: the cause may be a storage that does not answer, or the database";
-    lacks_collector(observed).then(|| Finding::warn("collector-gone", message).hint("leeward diagnose --probe URL"))
+    lacks_collector(observed).then(|| Finding::warn("collector-gone", message).hint(probe_command()))
 }
 
 /// Reports a Backup that has run far longer than earlier ones and may hang.
@@ -129,10 +129,12 @@ fn check_runtime(observed: &Observed, backup: &BackupObject) -> Option<Finding> 
     let message =
         format!("Backup `{name}` on `{storage}` has been {state} for {elapsed}, and {comparison}: it may hang");
     let label = format!("percona.com/backup-name={}", backup.meta.name);
-    let hint = operand(&observed.namespace).zip(operand(&label));
-    let hint =
-        hint.map(|(namespace, label)| format!("kubectl logs -n {namespace} -l {label} --all-containers --tail=20"));
-    Some(with_optional_hint(Finding::warn("backup-endless", message), hint))
+    let show_logs = SuggestedCommand::kubectl("logs")
+        .flag("-n", &observed.namespace)
+        .flag("-l", label)
+        .switch("--all-containers")
+        .switch("--tail=20");
+    Some(Finding::warn("backup-endless", message).hint(show_logs))
 }
 
 fn format_duration(duration: SignedDuration) -> String {
@@ -174,7 +176,7 @@ fn check_donors(leading: &Suspect) -> Option<Finding> {
     let has_no_donor = leading.cites.iter().any(|citation| citation.signature == NO_DONOR_SIGNATURE);
     let message =
         "`Cannot find node for backup` may be a consequence: uploads that hang on a dead storage block the donor nodes";
-    has_no_donor.then(|| Finding::note("donors-held", message).hint("leeward diagnose --probe URL"))
+    has_no_donor.then(|| Finding::note("donors-held", message).hint(probe_command()))
 }
 
 /// Notes that the pods of a failed Backup have been deleted, along with their logs.
@@ -182,14 +184,22 @@ fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Find
     let pods_unreadable = observed.cannot_see(Role::Backup.pods());
     let has_pods = observed.pods_of(&backup.meta.name).next().is_some();
     let failed_without_message = backup.state == BackupState::Failed && backup.error.is_empty();
+    if !failed_without_message || has_pods || pods_unreadable {
+        return None;
+    }
     let message = format!("the pods of Backup `{}` no longer exist, and neither do their logs", backup.meta.name);
-    let hint = operand(&observed.namespace)
-        .map(|namespace| format!("kubectl get pods -n {namespace} -l percona.com/backup-type=xtrabackup"));
-    (failed_without_message && !has_pods && !pods_unreadable)
-        .then(|| with_optional_hint(Finding::note("pods-gone", message), hint))
+    let list_pods = SuggestedCommand::kubectl("get")
+        .operand("pods")
+        .flag("-n", &observed.namespace)
+        .flag("-l", "percona.com/backup-type=xtrabackup");
+    Some(Finding::note("pods-gone", message).hint(list_pods))
 }
 
-fn with_optional_hint(finding: Finding, hint: Option<String>) -> Finding {
+fn probe_command() -> SuggestedCommand {
+    SuggestedCommand::leeward(Subcommand::Diagnose).flag("--probe", placeholder("URL"))
+}
+
+fn with_optional_hint(finding: Finding, hint: Option<impl Into<Hint>>) -> Finding {
     match hint {
         Some(hint) => finding.hint(hint),
         None => finding,

@@ -8,6 +8,7 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
+use crate::suggestion::{Hint, quoted};
 
 use super::resolve::{PathKind, resolve};
 
@@ -90,8 +91,12 @@ pub(super) fn multiple_files_error(folder: &RepoPath, found: &[RepoPath]) -> Fai
     let mut found = found.to_vec();
     found.sort_by_key(|file| NAMES.iter().position(|name| *name == file.name()));
     let names: Vec<String> = found.iter().map(|file| format!("`{}`", file.name())).collect();
-    let hint = found.last().map_or_else(String::new, |file| format!("git rm {file}"));
-    refused(format!("folder `{folder}` holds more than one kustomization: {}", names.join(", "))).hint(hint)
+
+    let error = refused(format!("folder `{folder}` holds more than one kustomization: {}", names.join(", ")));
+    match found.last() {
+        Some(file) => error.hint(Hint::RepositoryScript(format!("git rm {}", quoted(file.as_str())))),
+        None => error,
+    }
 }
 
 /// Returns the error for an include cycle. `ancestors` is the chain of kustomizations that leads back to `folder`.

@@ -14,6 +14,7 @@ use crate::kustomize::files::Files;
 use crate::model::finding::Finding;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
+use crate::suggestion::{Hint, placeholder};
 
 /// The deployments that the owners in a tree declare.
 #[derive(Default)]
@@ -176,7 +177,10 @@ impl Owners {
             let message = format!(
                 "leeward does not follow paths that are generated at run time (ApplicationSet, templates): {files}"
             );
-            findings.push(Finding::note("owner-generated", message).hint("--cluster ROOT:NAMESPACE/NAME"));
+            findings.push(
+                Finding::note("owner-generated", message)
+                    .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME"))),
+            );
         }
         if let Some(files) = format_file_list(&self.unreadable) {
             findings.push(Finding::note(

@@ -10,6 +10,7 @@ use crate::kustomize::is_remote;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
+use crate::suggestion::Hint;
 
 /// A GitOps controller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -187,6 +188,6 @@ impl Root {
                 self.path
             ),
         };
-        Some(refused(message).hint("--create-kustomization"))
+        Some(refused(message).hint(Hint::switch("--create-kustomization")))
     }
 }

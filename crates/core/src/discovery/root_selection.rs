@@ -10,6 +10,7 @@ use super::{CreatedKustomization, Root, SurveyedTree, plain};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
+use crate::suggestion::{Hint, placeholder};
 
 /// Whether a selection includes roots with unreadable files.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -201,7 +202,7 @@ impl<'a> RootSelection<'a> {
             let message = format!(
                 "`{folder}` has a cluster, but is left out: no Flux Kustomization or Argo CD Application in this repository deploys it"
             );
-            Finding::warn("root-left-out", message).hint(format!("--cluster {folder}:NAMESPACE/NAME"))
+            Finding::warn("root-left-out", message).hint(Hint::flag("--cluster", placeholder(format!("{folder}:NAMESPACE/NAME"))))
         }));
         findings.extend(self.unreached.iter().map(|file| {
             let message = format!("`{file}` has a cluster that is not deployed: nothing includes the file");

@@ -385,7 +385,7 @@ fn argo_directory_settings_override_a_kustomization() {
         (forced_plain.kustomization.clone(), forced_plain.fixed_by.as_deref()),
         (None, Some("spec.source.directory"))
     );
-    let hint = |root: &Root| root.refusal().unwrap().hint.unwrap();
+    let hint = |root: &Root| root.refusal().unwrap().hint_text().unwrap();
     assert!(
         hint(&forced_plain).ends_with(r#"in `a` that says only `resources: ["cr.yaml"]`"#),
         "{}",

@@ -15,6 +15,7 @@ use crate::failure::refused;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::path::RepoPath;
+use crate::suggestion::{Hint, placeholder};
 
 /// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
 // RENAME: IndexedTree
@@ -118,7 +119,7 @@ impl<'a> SurveyedTree<'a> {
         let files = self.scan.files;
         let Some(Resolved { real, kind: PathKind::Folder, .. }) = resolve(files, path)? else {
             return Err(refused(format!("no folder `{path}` in the tree"))
-                .hint("--cluster ROOT:NAMESPACE/NAME")
+                .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
                 .into());
         };
         let kustomization = kustomization::in_folder(files, &real)?;
@@ -137,7 +138,7 @@ impl<'a> SurveyedTree<'a> {
             root.cluster_manifests = self.cluster_files.iter().filter(is_standalone).cloned().collect();
             if root.cluster_manifests.is_empty() {
                 let message = format!("`{}` has neither a kustomization nor a manifest of a cluster", root.path);
-                return Err(refused(message).hint("--cluster ROOT:NAMESPACE/NAME").into());
+                return Err(refused(message).hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME"))).into());
             }
         }
         self.apply_load_restrictor(&mut root);

@@ -83,9 +83,20 @@ fn requesting_a_root_with_two_kustomization_files_is_refused() {
         ("pxc/kustomization.yaml", "resources: [cr.yaml]"),
         ("pxc/Kustomization", "resources: [cr.yaml]"),
     ]);
-    assert_eq!(tree.discover().findings[0].hint.as_deref(), Some("git rm pxc/Kustomization"));
+    assert_eq!(tree.discover().findings[0].hint_text().as_deref(), Some("git rm pxc/Kustomization"));
     let error = tree.root_at("pxc").unwrap_err();
-    assert_eq!((kind_of(&error), hint_of(&error)), (Kind::Refused, Some("git rm pxc/Kustomization")));
+    assert_eq!(kind_of(&error), Kind::Refused);
+    assert_eq!(hint_of(&error).unwrap().to_string(), "git rm pxc/Kustomization");
+}
+
+#[test]
+fn hint_to_remove_a_kustomization_quotes_the_path() {
+    let tree =
+        TestRepo::new(&[("my db/kustomization.yaml", "resources: []"), ("my db/Kustomization", "resources: []")]);
+
+    let error = tree.root_at("my db").unwrap_err();
+
+    assert_eq!(hint_of(&error).unwrap().to_string(), "git rm 'my db/Kustomization'");
 }
 
 #[test]
