@@ -1,62 +1,63 @@
-//! Names the commit that a release is built from, for `--version`. Reads the files of git and asks no program, so that the
-//! build needs nothing but Rust and is the same wherever that commit is built. Must never fail: what is not there is unknown.
+//! Sets `LEEWARD_COMMIT` to the commit that a release is built from. `leeward --version` prints it.
+//!
+//! The script reads Git's files directly, so the build does not need `git`. If it finds no commit, the value is `unknown`.
 
 use std::path::{Path, PathBuf};
 
-/// What is said where no commit can be told.
 const UNKNOWN: &str = "unknown";
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    let top = PathBuf::from(variable("CARGO_MANIFEST_DIR"));
-    // A debug build is of a work tree that changes all the time, and would be built again with each commit.
-    let commit = if variable("PROFILE") == "release" { commit(&top) } else { None };
+    let root = PathBuf::from(cargo_variable("CARGO_MANIFEST_DIR"));
+
+    // Debug builds leave out the commit, because every new commit would trigger a rebuild.
+    let commit = if cargo_variable("PROFILE") == "release" { find_commit(&root) } else { None };
     println!("cargo::rustc-env=LEEWARD_COMMIT={}", commit.as_deref().unwrap_or(UNKNOWN));
 }
 
-/// Returns a variable of cargo's.
-#[expect(clippy::disallowed_methods, reason = "cargo tells a build script by its environment")]
-fn variable(name: &str) -> String {
+#[expect(clippy::disallowed_methods, reason = "Cargo passes its settings to a build script in the environment")]
+fn cargo_variable(name: &str) -> String {
     std::env::var(name).unwrap_or_default()
 }
 
-/// Returns the commit that a folder holds: as a package says it, else as its git folder does.
-fn commit(top: &Path) -> Option<String> {
-    if let Some(text) = read(&top.join(".cargo_vcs_info.json")) {
+/// Returns the commit that `cargo package` recorded or, in a checkout, the commit of `HEAD`.
+fn find_commit(root: &Path) -> Option<String> {
+    if let Some(text) = read_and_watch(&root.join(".cargo_vcs_info.json")) {
         let (_, rest) = text.split_once("\"sha1\"")?;
-        return id(rest.split('"').nth(1)?);
+        return parse_commit_id(rest.split('"').nth(1)?);
     }
-    let folder = git_folder(top)?;
-    let head = read(&folder.join("HEAD"))?;
-    let Some(name) = head.strip_prefix("ref: ") else { return id(&head) };
-    // A linked work tree has its own head, and the branches of the repository.
-    let shared = read(&folder.join("commondir")).map_or_else(|| folder.clone(), |path| folder.join(path));
-    if let Some(text) = read(&shared.join(name)) {
-        return id(&text);
+    let git_dir = find_git_dir(root)?;
+    let head = read_and_watch(&git_dir.join("HEAD"))?;
+    let Some(name) = head.strip_prefix("ref: ") else { return parse_commit_id(&head) };
+
+    // A linked work tree has its own `HEAD`, but shares the branches of the main repository.
+    let common_dir =
+        read_and_watch(&git_dir.join("commondir")).map_or_else(|| git_dir.clone(), |path| git_dir.join(path));
+    if let Some(text) = read_and_watch(&common_dir.join(name)) {
+        return parse_commit_id(&text);
     }
-    // The next commit writes the branch's own file, which cannot be watched before it is there; the log of the head is.
-    read(&folder.join("logs/HEAD"));
-    let packed = read(&shared.join("packed-refs"))?;
-    id(packed.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' '))?)
+    // The branch is packed. Its next commit creates a ref file, which Cargo cannot watch yet, so watch the reflog instead.
+    read_and_watch(&git_dir.join("logs/HEAD"));
+    let packed = read_and_watch(&common_dir.join("packed-refs"))?;
+    parse_commit_id(packed.lines().find_map(|line| line.strip_suffix(name)?.strip_suffix(' '))?)
 }
 
-/// Returns the git folder of a work tree, which may be a file that names it.
-fn git_folder(top: &Path) -> Option<PathBuf> {
-    let path = top.join(".git");
+/// Returns the Git directory. In a linked work tree, `.git` is a file that contains its path.
+fn find_git_dir(root: &Path) -> Option<PathBuf> {
+    let path = root.join(".git");
     if path.is_dir() {
         return Some(path);
     }
-    Some(top.join(read(&path)?.strip_prefix("gitdir: ")?))
+    Some(root.join(read_and_watch(&path)?.strip_prefix("gitdir: ")?))
 }
 
-/// Returns a text that is the id of a commit.
-fn id(text: &str) -> Option<String> {
+fn parse_commit_id(text: &str) -> Option<String> {
     let is_id = text.len() >= 40 && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     is_id.then(|| text.to_owned())
 }
 
-/// Returns the text of a file, whose change builds again.
-fn read(path: &Path) -> Option<String> {
+/// Reads a file, and tells Cargo to run this script again when the file changes.
+fn read_and_watch(path: &Path) -> Option<String> {
     let text = std::fs::read_to_string(path).ok()?;
     println!("cargo::rerun-if-changed={}", path.display());
     Some(text.trim().to_owned())
@@ -68,55 +69,59 @@ mod tests {
 
     use super::*;
 
-    /// An id.
     const ID: &str = "0123456789abcdef0123456789abcdef01234567";
 
-    /// Writes a file below a folder.
-    fn write(top: &Path, path: &str, text: &str) {
-        let path = top.join(path);
+    fn write(root: &Path, path: &str, text: &str) {
+        let path = root.join(path);
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
 
     #[test]
-    fn a_branch_is_read_from_its_file_or_the_packed_ones() {
-        let keep = tempfile::tempdir().unwrap();
-        let top = keep.path();
-        assert_eq!(commit(top), None);
-        write(top, ".git/HEAD", "ref: refs/heads/main\n");
-        assert_eq!(commit(top), None);
+    fn resolves_packed_loose_and_detached_heads() {
+        let temp_dir = tempfile::tempdir().unwrap();
+        let root = temp_dir.path();
+        assert_eq!(find_commit(root), None);
+
+        write(root, ".git/HEAD", "ref: refs/heads/main\n");
+        assert_eq!(find_commit(root), None);
         write(
-            top,
+            root,
             ".git/packed-refs",
             &format!("# pack-refs\n{} refs/heads/main2\n{ID} refs/heads/main\n", "f".repeat(40)),
         );
-        assert_eq!(commit(top).as_deref(), Some(ID));
-        write(top, ".git/refs/heads/main", &"a".repeat(40));
-        assert_eq!(commit(top), Some("a".repeat(40)));
-        write(top, ".git/HEAD", ID);
-        assert_eq!(commit(top).as_deref(), Some(ID));
-        write(top, ".git/HEAD", "no commit\n");
-        assert_eq!(commit(top), None);
+        assert_eq!(find_commit(root).as_deref(), Some(ID));
+
+        write(root, ".git/refs/heads/main", &"a".repeat(40));
+        assert_eq!(find_commit(root), Some("a".repeat(40)));
+
+        write(root, ".git/HEAD", ID);
+        assert_eq!(find_commit(root).as_deref(), Some(ID));
+
+        write(root, ".git/HEAD", "no commit\n");
+        assert_eq!(find_commit(root), None);
     }
 
     #[test]
-    fn a_linked_work_tree_and_a_package_name_theirs() {
-        let keep = tempfile::tempdir().unwrap();
-        let top = keep.path();
-        write(top, "linked/.git", &format!("gitdir: {}\n", top.join("main/.git/worktrees/linked").display()));
-        write(top, "main/.git/worktrees/linked/HEAD", "ref: refs/heads/other\n");
-        write(top, "main/.git/worktrees/linked/commondir", "../..\n");
-        write(top, "main/.git/refs/heads/other", ID);
-        assert_eq!(commit(&top.join("linked")).as_deref(), Some(ID));
-        write(top, "package/.cargo_vcs_info.json", &format!("{{\n  \"git\": {{\n    \"sha1\": \"{ID}\"\n  }}\n}}\n"));
-        assert_eq!(commit(&top.join("package")).as_deref(), Some(ID));
+    fn finds_the_commit_of_a_linked_work_tree_and_of_a_package() {
+        let temp_dir = tempfile::tempdir().unwrap();
+        let root = temp_dir.path();
+        write(root, "linked/.git", &format!("gitdir: {}\n", root.join("main/.git/worktrees/linked").display()));
+        write(root, "main/.git/worktrees/linked/HEAD", "ref: refs/heads/other\n");
+        write(root, "main/.git/worktrees/linked/commondir", "../..\n");
+        write(root, "main/.git/refs/heads/other", ID);
+        assert_eq!(find_commit(&root.join("linked")).as_deref(), Some(ID));
+
+        write(root, "package/.cargo_vcs_info.json", &format!("{{\n  \"git\": {{\n    \"sha1\": \"{ID}\"\n  }}\n}}\n"));
+        assert_eq!(find_commit(&root.join("package")).as_deref(), Some(ID));
     }
 
     #[test]
-    fn this_checkout_has_the_commit_that_git_names() {
-        let top = Path::new(env!("CARGO_MANIFEST_DIR"));
-        let said = Command::new("git").args(["--git-dir=.git", "rev-parse", "HEAD"]).current_dir(top).output().unwrap();
-        let named = String::from_utf8(said.stdout).unwrap().trim().to_owned();
-        assert_eq!(commit(top), said.status.success().then_some(named));
+    fn agrees_with_git_on_this_checkout() {
+        let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+        let output =
+            Command::new("git").args(["--git-dir=.git", "rev-parse", "HEAD"]).current_dir(root).output().unwrap();
+        let head = String::from_utf8(output.stdout).unwrap().trim().to_owned();
+        assert_eq!(find_commit(root), output.status.success().then_some(head));
     }
 }

@@ -1,98 +1,66 @@
-//! The built-in builder beside `kustomize build` 5.6.0 and `kubectl kustomize`, in one run: one small root as a whole process,
-//! 400 roots of the corpus in one process against one process a root, and one root of 10 to 10,000 objects.
+//! Benchmarks the built-in builder against `kustomize build` 5.6.0 and `kubectl kustomize`.
 //!
-//! `cargo bench --bench build`, with `-- small`, `corpus` or `growth` for one of them. Programs and corpora that are absent are named and skipped.
-#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "the figures are the result")]
+//! Run `cargo bench --bench build`. Add `-- NAME` for a single part:
+//!
+//! - `small`: one small root, including the start of the process.
+//! - `corpus`: 400 roots of public repositories.
+//! - `growth`: one root with 10 to 10,000 objects.
+//!
+//! A missing program or corpus is reported and left out.
 
-use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+#![expect(clippy::print_stdout, reason = "a benchmark prints its results")]
+
+#[path = "../support/data.rs"]
+#[expect(dead_code, reason = "the benchmark uses only a part of this module")]
+mod data;
+#[path = "../support/kustomize_input.rs"]
+#[expect(dead_code, reason = "the benchmark uses only a part of this module")]
+mod kustomize_input;
+
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use leeward::kustomize::{Cache, Entry, Files, Memory, Options, ReadError, Restrictor, build};
+use leeward::kustomize::{Cache, Memory, Options, Restrictor, build};
 use wait4::Wait4 as _;
 
-/// How many roots of the corpus are built.
-const ROOTS: usize = 400;
+use crate::kustomize_input::{CorpusRoot, DiskTree};
 
-/// A folder on disk.
-struct Folder(PathBuf);
+const CORPUS_SAMPLE: usize = 400;
 
-impl Folder {
-    /// The error of a failed read.
-    fn failed(path: &str, error: &std::io::Error) -> ReadError {
-        ReadError { path: path.to_owned(), reason: error.to_string() }
-    }
-}
-
-impl Files for Folder {
-    fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
-        match std::fs::symlink_metadata(self.0.join(path)) {
-            Ok(data) if data.is_dir() => Ok(Some(Entry::Folder)),
-            Ok(_) => {
-                // Paths stand for contents: the corpus does not change while it is read.
-                let mut id = [0u8; 20];
-                for (at, chunk) in id.chunks_mut(8).enumerate() {
-                    let mut hasher = DefaultHasher::new();
-                    (at, path).hash(&mut hasher);
-                    chunk.copy_from_slice(&hasher.finish().to_le_bytes()[..chunk.len()]);
-                }
-                Ok(Some(Entry::File { id: Some(id) }))
-            }
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(Self::failed(path, &error)),
-        }
-    }
-
-    fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        std::fs::read(self.0.join(path)).map(Arc::from).map_err(|error| Self::failed(path, &error))
-    }
-
-    fn list(&self, _path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
-        Ok(Vec::new())
-    }
-}
-
-/// Builds one root and prints it: what the process under test does.
-fn child(folder: &str, root: &str, restrictor: Restrictor) {
+/// Builds and prints one root. The benchmark starts itself with `child` to measure this as a whole process.
+fn run_as_child(folder: &str, root: &str, restrictor: Restrictor) {
     let options = Options { restrictor, ..Options::default() };
-    if let Ok(built) = build(&Folder(folder.into()), root, &options, &Cache::new()) {
+    if let Ok(built) = build(&DiskTree(folder.into()), root, &options, &Cache::new()) {
         print!("{}", built.text);
     }
 }
 
-/// What one run took.
+/// The resources that one run used. Measurements sort by wall time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Figure {
-    /// Wall time.
+struct BuildMeasurement {
     wall: Duration,
-    /// Processor time: what a busy machine does not change.
-    busy: Duration,
+    cpu: Duration,
     /// Peak memory in KiB.
     memory: u64,
 }
 
-/// A program that builds a root, one process a root.
+/// A program that builds one root per process.
 #[derive(Debug, Clone)]
-struct Builder {
-    /// What it is called here.
+struct BuildProgram {
     name: &'static str,
-    /// The program.
     program: PathBuf,
-    /// What it is told before the root.
-    verb: &'static str,
+    subcommand: &'static str,
 }
 
-impl Builder {
-    /// The command that builds a root.
+impl BuildProgram {
     fn command(&self, folder: &Path, root: &str, restrictor: Restrictor) -> Command {
         let mut command = Command::new(&self.program);
-        if self.verb == "child" {
+        if self.subcommand == "child" {
             let mode = if restrictor == Restrictor::None { "none" } else { "root" };
             command.args(["child", &folder.display().to_string(), root, mode]);
         } else {
-            command.arg(self.verb).arg(folder.join(root));
+            command.arg(self.subcommand).arg(folder.join(root));
             if restrictor == Restrictor::None {
                 command.args(["--load-restrictor", "LoadRestrictionsNone"]);
             }
@@ -100,30 +68,35 @@ impl Builder {
         command
     }
 
-    /// Runs it once; `None` where it fails.
-    fn once(&self, folder: &Path, root: &str, restrictor: Restrictor) -> Option<Figure> {
+    /// Builds a root once. Returns `None` if the build fails.
+    fn measure(&self, folder: &Path, root: &str, restrictor: Restrictor) -> Option<BuildMeasurement> {
         let started = Instant::now();
         let mut command = self.command(folder, root, restrictor);
         let child = command.stdout(Stdio::null()).stderr(Stdio::null()).stdin(Stdio::null()).spawn().ok()?;
         let used = child.wait4().ok()?;
-        let busy = used.rusage.utime + used.rusage.stime;
-        used.status.success().then(|| Figure { wall: started.elapsed(), busy, memory: used.rusage.maxrss / 1024 })
+        let cpu = used.rusage.utime + used.rusage.stime;
+        used.status.success().then(|| BuildMeasurement {
+            wall: started.elapsed(),
+            cpu,
+            memory: used.rusage.maxrss / 1024,
+        })
     }
 }
 
-/// The builders at hand, ours first.
-fn builders() -> Vec<Builder> {
-    let me = std::env::current_exe().expect("this program has a path");
-    let mut all = vec![Builder { name: "built-in", program: me, verb: "child" }];
+/// Returns the available builders. The first is the built-in one, which is the baseline.
+fn find_builders() -> Vec<BuildProgram> {
+    let this_program = std::env::current_exe().expect("this program has a path");
+    let mut all = vec![BuildProgram { name: "built-in", program: this_program, subcommand: "child" }];
+
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/build.sh");
     match Command::new(script).arg("kustomize").output() {
         Ok(output) if output.status.success() => {
             let program = PathBuf::from(String::from_utf8_lossy(&output.stdout).trim());
-            all.push(Builder { name: "kustomize build 5.6.0", program, verb: "build" });
+            all.push(BuildProgram { name: "kustomize build 5.6.0", program, subcommand: "build" });
         }
         _ => println!("left out: kustomize 5.6.0, which does not build here"),
     }
-    let kubectl = Builder { name: "kubectl kustomize", program: "kubectl".into(), verb: "kustomize" };
+    let kubectl = BuildProgram { name: "kubectl kustomize", program: "kubectl".into(), subcommand: "kustomize" };
     if Command::new("kubectl").arg("help").stdout(Stdio::null()).stderr(Stdio::null()).status().is_ok() {
         all.push(kubectl);
     } else {
@@ -134,134 +107,132 @@ fn builders() -> Vec<Builder> {
 
 fn main() {
     let arguments: Vec<String> = std::env::args().collect();
-    if let [_, word, folder, root, restrictor] = arguments.as_slice()
-        && word == "child"
+    if let [_, arg, folder, root, restrictor] = arguments.as_slice()
+        && arg == "child"
     {
         let restrictor = if restrictor == "none" { Restrictor::None } else { Restrictor::RootOnly };
-        return child(folder, root, restrictor);
+        return run_as_child(folder, root, restrictor);
     }
-    let builders = builders();
-    let named: Vec<&String> = arguments[1..].iter().filter(|word| !word.starts_with('-')).collect();
-    let is_wanted = |part: &str| named.is_empty() || named.iter().any(|word| *word == part);
+    let builders = find_builders();
+    let selected: Vec<&String> = arguments[1..].iter().filter(|arg| !arg.starts_with('-')).collect();
+    let is_wanted = |part: &str| selected.is_empty() || selected.iter().any(|arg| *arg == part);
     if is_wanted("small") {
-        small_root(&builders);
+        bench_small_root(&builders);
     }
     if is_wanted("corpus") {
-        corpus_roots(&builders);
+        bench_corpus(&builders);
     }
     if is_wanted("growth") {
-        growth(&builders);
+        bench_growth(&builders);
     }
 }
 
-/// Prints a row: a builder, its figure, and how many times the base that is, in wall and processor time.
-fn row(name: &str, figure: Figure, base: Figure) {
+/// Prints a measurement, and its times as multiples of `baseline`.
+fn print_row(name: &str, measurement: BuildMeasurement, baseline: BuildMeasurement) {
     let milliseconds = |time: Duration| time.as_secs_f64() * 1000.0;
-    let ratio = |time: Duration, base: Duration| time.as_secs_f64() / base.as_secs_f64().max(1e-9);
+    let ratio = |time: Duration, baseline: Duration| time.as_secs_f64() / baseline.as_secs_f64().max(1e-9);
     println!(
         "  {name:<24} wall {:>9.1} ms {:>6.1}x   cpu {:>9.1} ms {:>6.1}x   peak {:>7} KiB",
-        milliseconds(figure.wall),
-        ratio(figure.wall, base.wall),
-        milliseconds(figure.busy),
-        ratio(figure.busy, base.busy),
-        figure.memory
+        milliseconds(measurement.wall),
+        ratio(measurement.wall, baseline.wall),
+        milliseconds(measurement.cpu),
+        ratio(measurement.cpu, baseline.cpu),
+        measurement.memory
     );
 }
 
-/// One small root as a whole process, the builders in turns.
-fn small_root(builders: &[Builder]) {
+/// Measures a small root. The builders take turns, so that a change in load affects them equally.
+fn bench_small_root(builders: &[BuildProgram]) {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kustomize/merge-lists/input");
-    let mut runs: Vec<Vec<Figure>> = vec![Vec::new(); builders.len()];
+    let mut runs: Vec<Vec<BuildMeasurement>> = vec![Vec::new(); builders.len()];
     for _ in 0..25 {
         for (builder, runs) in builders.iter().zip(&mut runs) {
-            runs.extend(builder.once(&folder, "", Restrictor::RootOnly));
+            runs.extend(builder.measure(&folder, "", Restrictor::RootOnly));
         }
     }
     println!("one small root, whole process, median of 25:");
-    let medians: Vec<Option<Figure>> = runs.iter_mut().map(|runs| median(runs)).collect();
-    for (builder, figure) in builders.iter().zip(&medians) {
-        match (figure, medians[0]) {
-            (Some(figure), Some(base)) => row(builder.name, *figure, base),
+    let medians: Vec<Option<BuildMeasurement>> = runs.iter_mut().map(|runs| median(runs)).collect();
+    for (builder, measurement) in builders.iter().zip(&medians) {
+        match (measurement, medians[0]) {
+            (Some(measurement), Some(baseline)) => print_row(builder.name, *measurement, baseline),
             _ => println!("  {} fails", builder.name),
         }
     }
 }
 
-/// The figure in the middle.
-fn median(runs: &mut [Figure]) -> Option<Figure> {
+fn median(runs: &mut [BuildMeasurement]) -> Option<BuildMeasurement> {
     runs.sort();
     runs.get(runs.len() / 2).copied()
 }
 
-/// Roots of the corpus: in one process, and one process a root.
-fn corpus_roots(builders: &[Builder]) {
-    let folder = std::env::var_os("LEEWARD_CORPUS")
-        .map_or_else(|| Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/data/kustomize-corpus"), PathBuf::from);
-    let folder = folder.join("real");
-    let Ok(manifest) = std::fs::read_to_string(folder.join("manifest.jsonl")) else {
-        return println!("left out: the corpus, which is not at `{}`", folder.display());
-    };
-    let files = Folder(folder.clone());
+/// Measures corpus roots, first all in this process and then with one process per root.
+fn bench_corpus(builders: &[BuildProgram]) {
+    let folder = data::corpus_root().join("real");
+    if !folder.is_dir() {
+        println!("left out: the corpus, which is not at `{}`", folder.display());
+        return;
+    }
+    let files = DiskTree(folder.clone());
     let mut roots = Vec::new();
-    for line in manifest.lines() {
-        let entry: serde_json::Value = serde_json::from_str(line).expect("a manifest line is JSON");
-        let root = format!("{}/{}", entry["repo"].as_str().expect("repo"), entry["dir"].as_str().expect("dir"));
-        let restrictor = if entry["load_restrictor"] == "none" { Restrictor::None } else { Restrictor::RootOnly };
+    for entry in CorpusRoot::read_all(&folder) {
+        let root = entry.path();
+        let restrictor = entry.restrictor();
         let options = Options { restrictor, ..Options::default() };
         if build(&files, &root, &options, &Cache::new()).is_ok() {
             roots.push((root, restrictor));
         }
     }
-    // Every third or so: the same spread over repositories as the whole.
-    let step = (roots.len() / ROOTS).max(1);
-    let roots: Vec<_> = roots.into_iter().step_by(step).take(ROOTS).collect();
+    // Take evenly spaced roots, so that the sample is spread over all repositories.
+    let step = (roots.len() / CORPUS_SAMPLE).max(1);
+    let roots: Vec<_> = roots.into_iter().step_by(step).take(CORPUS_SAMPLE).collect();
+
     let started = Instant::now();
-    let before = busy();
+    let before = cpu_time();
     let cache = Cache::new();
     for (root, restrictor) in &roots {
         let options = Options { restrictor: *restrictor, ..Options::default() };
         drop(build(&files, root, &options, &cache));
     }
-    let base = Figure { wall: started.elapsed(), busy: busy().saturating_sub(before), memory: peak() };
+    let baseline =
+        BuildMeasurement { wall: started.elapsed(), cpu: cpu_time().saturating_sub(before), memory: peak_memory_kib() };
     println!("{} roots of the corpus:", roots.len());
-    row("built-in, one process", base, base);
+    print_row("built-in, one process", baseline, baseline);
     for builder in builders {
-        let runs: Vec<Figure> =
-            roots.iter().filter_map(|(root, restrictor)| builder.once(&folder, root, *restrictor)).collect();
+        let runs: Vec<BuildMeasurement> =
+            roots.iter().filter_map(|(root, restrictor)| builder.measure(&folder, root, *restrictor)).collect();
         let memory = runs.iter().map(|run| run.memory).max().unwrap_or(0);
         let wall = runs.iter().map(|run| run.wall).sum();
-        let busy = runs.iter().map(|run| run.busy).sum();
-        row(builder.name, Figure { wall, busy, memory }, base);
+        let cpu = runs.iter().map(|run| run.cpu).sum();
+        print_row(builder.name, BuildMeasurement { wall, cpu, memory }, baseline);
         if runs.len() < roots.len() {
             println!("    {} of them fail", roots.len() - runs.len());
         }
     }
 }
 
-/// The processor time of this process so far.
-fn busy() -> Duration {
+/// Returns the CPU time that the main thread has used.
+fn cpu_time() -> Duration {
     let text = std::fs::read_to_string("/proc/self/schedstat").unwrap_or_default();
-    Duration::from_nanos(text.split(' ').next().and_then(|word| word.parse().ok()).unwrap_or(0))
+    Duration::from_nanos(text.split(' ').next().and_then(|arg| arg.parse().ok()).unwrap_or(0))
 }
 
-/// The peak memory of this process in KiB.
-fn peak() -> u64 {
+fn peak_memory_kib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find(|line| line.starts_with("VmHWM"));
     line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok()).unwrap_or(0)
 }
 
-/// One root of ever more objects: renamed, labelled, with references, generated maps and a patch.
-fn growth(builders: &[Builder]) {
-    println!("one root of ever more objects:");
+/// Measures how the build time grows with the number of objects. Separate processes run only up to 1,000 objects.
+fn bench_growth(builders: &[BuildProgram]) {
+    println!("one root with a growing number of objects:");
     for count in [10, 100, 1000, 10_000] {
-        let files = grown(count);
-        let before = busy();
+        let files = generate_root(count);
+        let before = cpu_time();
         let built = build(&Memory(files.clone()), "", &Options::default(), &Cache::new()).expect("it builds");
-        let spent = busy().saturating_sub(before);
-        let each = spent.as_secs_f64() * 1e6 / f64::from(u32::try_from(built.objects.len()).unwrap_or(1));
+        let cpu = cpu_time().saturating_sub(before);
+        let micros_per_object = cpu.as_secs_f64() * 1e6 / f64::from(u32::try_from(built.objects.len()).unwrap_or(1));
         println!(
-            "  {:>6} objects, built-in in process, cpu {spent:>10.1?}, {each:.0} us an object",
+            "  {:>6} objects, built-in in process, cpu {cpu:>10.1?}, {micros_per_object:.0} us an object",
             built.objects.len()
         );
         if count > 1000 {
@@ -271,30 +242,30 @@ fn growth(builders: &[Builder]) {
         for (path, bytes) in files {
             std::fs::write(folder.path().join(path), bytes).expect("a file can be written");
         }
-        let figures: Vec<Option<Figure>> =
-            builders.iter().map(|builder| builder.once(folder.path(), "", Restrictor::RootOnly)).collect();
-        for (builder, figure) in builders.iter().zip(&figures) {
-            match (figure, figures[0]) {
-                (Some(figure), Some(base)) => row(builder.name, *figure, base),
+        let measurements: Vec<Option<BuildMeasurement>> =
+            builders.iter().map(|builder| builder.measure(folder.path(), "", Restrictor::RootOnly)).collect();
+        for (builder, measurement) in builders.iter().zip(&measurements) {
+            match (measurement, measurements[0]) {
+                (Some(measurement), Some(baseline)) => print_row(builder.name, *measurement, baseline),
                 _ => println!("  {} fails", builder.name),
             }
         }
     }
 }
 
-/// A kustomization of so many objects: deployments, their maps, services.
-fn grown(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
+/// Returns a root with `count` objects, to which it applies a namespace, a prefix, labels, an image tag and a patch.
+fn generate_root(count: usize) -> std::collections::BTreeMap<String, Vec<u8>> {
     let mut objects = String::new();
     let mut generators = String::new();
-    for at in 0..count / 5 * 2 {
+    for index in 0..count / 5 * 2 {
         objects.extend([
-            format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: app{at}}}\nspec:\n  template:\n    spec:\n"),
-            format!("      containers:\n      - {{name: c, image: nginx, envFrom: [{{configMapRef: {{name: map{at}}}}}]}}\n---\n"),
-            format!("apiVersion: v1\nkind: Service\nmetadata: {{name: svc{at}}}\nspec: {{selector: {{app: a}}}}\n---\n"),
+            format!("apiVersion: apps/v1\nkind: Deployment\nmetadata: {{name: app{index}}}\nspec:\n  template:\n    spec:\n"),
+            format!("      containers:\n      - {{name: c, image: nginx, envFrom: [{{configMapRef: {{name: map{index}}}}}]}}\n---\n"),
+            format!("apiVersion: v1\nkind: Service\nmetadata: {{name: svc{index}}}\nspec: {{selector: {{app: a}}}}\n---\n"),
         ]);
     }
-    for at in 0..count / 5 {
-        generators.extend([format!("- {{name: map{at}, literals: [key=value{at}]}}\n")]);
+    for index in 0..count / 5 {
+        generators.extend([format!("- {{name: map{index}, literals: [key=value{index}]}}\n")]);
     }
     let kustomization = format!(
         "resources: [objects.yaml]\nnamespace: ns\nnamePrefix: p-\ncommonLabels: {{team: a}}\n\

@@ -1,67 +1,61 @@
-//! A regional outage: `plan --all` for 200 to 5,000 clusters, each in a root of its own on one base, beside `kubectl kustomize`
-//! of some of the same roots; and `status` of 20 to 500 incidents that were merged one after the other.
+//! Benchmarks an outage that affects many clusters: `plan --all` for 200 to 5,000 clusters, and `status` for 20 to 500
+//! merged incidents. Each cluster has its own root, and all roots share one base.
 
 use std::fmt::Write as _;
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use super::{Figure, commit, git, measure, row, write};
+use super::{Measurement, commit_all, git, measure, print_row, write};
 
-/// How many roots the peer builds, one process a root.
+/// The number of roots that `kubectl kustomize` builds for the baseline.
 const SAMPLE: usize = 20;
-/// How many commits of people follow each incident.
-const BETWEEN: usize = 3;
-/// The flags of the outage.
+/// The number of unrelated commits after each incident.
+const UNRELATED_COMMITS: usize = 3;
 const OUTAGE: [&str; 4] = ["--storage", "minio-a", "--to", "minio-b"];
 
-/// Prints what planning for every cluster takes.
-pub(super) fn plans(program: &str) {
-    println!("plan --all, one root a cluster; kubectl kustomize of {SAMPLE} of them, a root");
+pub(super) fn bench_plan_all(program: &str) {
+    println!("plan --all with one root per cluster; the baseline is the median kubectl kustomize of {SAMPLE} roots");
     for (clusters, runs) in [(200, 9), (1000, 5), (5000, 1)] {
-        let (_keep, repo) = repository(clusters);
-        let sample = (0..SAMPLE).map(|number| root(number * clusters / SAMPLE));
-        let peers = sample.map(|root| measure(&repo, "kubectl", &["kustomize", &root], 1));
-        let peers: Vec<Figure> = peers.collect();
-        let peer = Figure::of(&peers);
-        row(&format!("kubectl kustomize, one of {clusters}"), peer, peer);
+        let (_temp_dir, repo) = generate_repo(clusters);
+        let sample = (0..SAMPLE).map(|number| root_folder(number * clusters / SAMPLE));
+        let kubectl_runs = sample.map(|root| measure(&repo, "kubectl", &["kustomize", &root], 1));
+        let kubectl_runs: Vec<Measurement> = kubectl_runs.collect();
+        let baseline = Measurement::median(&kubectl_runs);
+        print_row(&format!("kubectl kustomize, one of {clusters}"), baseline, baseline);
         let plan = measure(&repo, program, &[&["plan", "--all"], &OUTAGE[..]].concat(), runs);
-        row(&format!("leeward plan, {clusters} clusters"), plan, peer);
+        print_row(&format!("leeward plan, {clusters} clusters"), plan, baseline);
     }
 }
 
-/// Prints what reading every incident takes.
-pub(super) fn incidents(program: &str) {
-    println!("status, one cluster an incident, {} commits each", BETWEEN + 1);
-    let (_keep, repo) = repository(500);
-    let template = template(&repo, program);
-    let mut first = None;
-    let mut known = 0;
+pub(super) fn bench_status(program: &str) {
+    println!("status with one cluster and {} commits per incident", UNRELATED_COMMITS + 1);
+    let (_temp_dir, repo) = generate_repo(500);
+    let template = render_template(&repo, program);
+    let mut baseline = None;
+    let mut committed = 0;
     for count in [20, 100, 500] {
-        merge(&repo, &template, known..count);
-        known = count;
-        let figure = measure(&repo, program, &["status"], 9);
-        row(&format!("leeward status, {count} incidents"), figure, *first.get_or_insert(figure));
+        commit_incidents(&repo, &template, committed..count);
+        committed = count;
+        let measurement = measure(&repo, program, &["status"], 9);
+        print_row(&format!("leeward status, {count} incidents"), measurement, *baseline.get_or_insert(measurement));
     }
 }
 
-/// Returns the folder of a root.
-fn root(number: usize) -> String {
+fn root_folder(number: usize) -> String {
     format!("clusters/region{:02}/shop{number:04}/pxc", number % 20)
 }
 
-/// Returns a generated repository of so many clusters.
-fn repository(clusters: usize) -> (TempDir, PathBuf) {
-    let keep = TempDir::new().unwrap();
-    let repo = keep.path().join("repo");
+fn generate_repo(clusters: usize) -> (TempDir, PathBuf) {
+    let temp_dir = TempDir::new().unwrap();
+    let repo = temp_dir.path().join("repo");
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops");
     for file in ["base/pxc/cluster.yaml", "base/pxc/kustomization.yaml", "leeward.yaml"] {
         write(&repo.join(file), &std::fs::read_to_string(examples.join(file)).unwrap());
     }
     for number in 0..clusters {
-        let root = root(number);
+        let root = root_folder(number);
         let name = format!("shop{number:04}");
         let mut patch = String::new();
         for (storage, bucket) in [("minio-a", ""), ("minio-a-binlogs", "-binlogs"), ("archive", "-archive")] {
@@ -81,29 +75,30 @@ fn repository(clusters: usize) -> (TempDir, PathBuf) {
              name: vault\n    kind: ClusterSecretStore\n  dataFrom:\n  - extract:\n      key: {name}/mysql\n"
         );
         write(&repo.join(&root).join("users.yaml"), &users);
-        super::deploy(&repo, &name, &root);
+        super::write_flux_kustomization(&repo, &name, &root);
     }
-    commit(&repo);
-    (keep, repo)
+    commit_all(&repo);
+    (temp_dir, repo)
 }
 
-/// Returns the files of the recovery of the first cluster.
-fn template(repo: &Path, program: &str) -> Vec<(String, String)> {
+/// Returns the path and text of each recovery file for the first cluster. The other incidents are copies of these.
+fn render_template(repo: &Path, program: &str) -> Vec<(String, String)> {
     let out = repo.with_file_name("out");
     let mut command = Command::new(program);
     command.args(["plan", "--cluster", "shop0000/cluster1", "--out"]).arg(&out).args(OUTAGE).current_dir(repo);
     assert!(command.env("LEEWARD_NOW", "2026-11-22T10:00:00Z").stdout(Stdio::null()).status().unwrap().success());
-    let root = root(0);
+
+    let root = root_folder(0);
     let folder = format!("{root}/recovery/minio-a-1122");
     let names = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"].map(|name| format!("{folder}/{name}"));
     let paths = names.into_iter().chain([format!("{root}/kustomization.yaml")]);
     paths.map(|path| (path.clone(), std::fs::read_to_string(out.join(path)).unwrap())).collect()
 }
 
-/// Commits the recoveries of some clusters, each as an incident of its own, and what people do in between.
-fn merge(repo: &Path, template: &[(String, String)], clusters: std::ops::Range<usize>) {
+/// Commits one incident for each of `clusters`, followed by unrelated commits. Uses `git fast-import` for speed.
+fn commit_incidents(repo: &Path, template: &[(String, String)], clusters: std::ops::Range<usize>) {
     let mut commits = String::new();
-    let mut add = |second: usize, message: &str, files: &[(String, String)]| {
+    let mut add_commit = |second: usize, message: &str, files: &[(String, String)]| {
         let time = 1_795_341_600 + second;
         let length = message.len();
         write!(
@@ -120,19 +115,17 @@ fn merge(repo: &Path, template: &[(String, String)], clusters: std::ops::Range<u
     };
     for number in clusters.clone() {
         let id = format!("minio-{number:03}-1122");
-        let own = |text: &String| {
+        let for_cluster = |text: &String| {
             let text = text.replace("minio-a-1122", &id).replace("region00", &format!("region{:02}", number % 20));
             text.replace("shop0000", &format!("shop{number:04}"))
         };
-        let files: Vec<(String, String)> = template.iter().map(|(path, text)| (own(path), own(text))).collect();
-        add(number * 60, &format!("move backups\n\nLeeward-Incident: {id}\n"), &files);
-        for more in 1..=BETWEEN {
-            add(number * 60 + more, "notes", &[(format!("docs/{more}.md"), format!("{number}\n"))]);
+        let files: Vec<(String, String)> =
+            template.iter().map(|(path, text)| (for_cluster(path), for_cluster(text))).collect();
+        add_commit(number * 60, &format!("move backups\n\nLeeward-Incident: {id}\n"), &files);
+        for offset in 1..=UNRELATED_COMMITS {
+            add_commit(number * 60 + offset, "notes", &[(format!("docs/{offset}.md"), format!("{number}\n"))]);
         }
     }
-    let mut import = Command::new("git");
-    let mut import = import.args(["fast-import", "--quiet"]).current_dir(repo).stdin(Stdio::piped()).spawn().unwrap();
-    import.stdin.take().unwrap().write_all(commits.as_bytes()).unwrap();
-    assert!(import.wait().unwrap().success());
-    git(repo, &["repack", "-q", "-a", "-d"]);
+    git::run_with_input(repo, &["fast-import", "--quiet"], commits.as_bytes());
+    git::run(repo, &["repack", "-q", "-a", "-d"]);
 }

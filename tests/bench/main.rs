@@ -1,15 +1,21 @@
-//! Whole processes against a peer in the same run: `plan` in a repository of 1,000 kustomizations and 20,000 files, next to
-//! one `kubectl kustomize` (or `kustomize build`) of the same root; and whole [fleets](fleet). `cargo bench --bench main_job`,
-//! with `-- one`, `plans` or `incidents` for one of them.
+//! Benchmarks the leeward binary on large generated repositories, with `kubectl kustomize` as the baseline.
+//!
+//! Run `cargo bench --bench main_job`. Add `-- NAME` for a single part:
+//!
+//! - `one`: `plan` for one cluster, in a repository with 1,000 kustomizations and 20,000 files.
+//! - `plans` and `incidents`: many clusters at once, see [`fleet`].
 
 #![expect(
     clippy::print_stdout,
     clippy::unwrap_used,
     clippy::panic,
-    reason = "a benchmark prints, and fails as tests do"
+    reason = "a benchmark prints its results and panics on errors"
 )]
 
 mod fleet;
+#[path = "../support/git.rs"]
+#[allow(dead_code, clippy::allow_attributes, reason = "the benchmark may use only a part of this module")]
+mod git;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -25,28 +31,26 @@ const ROOTS: usize = 1000;
 /// How many manifests each of them lists.
 const MANIFESTS: usize = 19;
 
-/// What runs of one command took, at the median.
+/// The resources that a run used.
 #[derive(Clone, Copy)]
-struct Figure {
-    /// Wall time.
+struct Measurement {
     wall: Duration,
-    /// Processor time: what a busy machine hardly changes.
-    busy: Duration,
+    cpu: Duration,
     /// Peak memory in KiB.
     memory: f64,
 }
 
-impl Figure {
-    /// Returns the medians of some figures.
-    fn of(runs: &[Self]) -> Self {
-        fn median<T: PartialOrd + Copy>(runs: &[Figure], of: impl Fn(&Figure) -> T) -> T {
-            let mut all: Vec<T> = runs.iter().map(of).collect();
+impl Measurement {
+    /// Returns the median of each field.
+    fn median(runs: &[Self]) -> Self {
+        fn median<T: PartialOrd + Copy>(runs: &[Measurement], field: impl Fn(&Measurement) -> T) -> T {
+            let mut all: Vec<T> = runs.iter().map(field).collect();
             all.sort_by(|a, b| a.partial_cmp(b).unwrap());
             all[all.len() / 2]
         }
         Self {
             wall: median(runs, |run| run.wall),
-            busy: median(runs, |run| run.busy),
+            cpu: median(runs, |run| run.cpu),
             memory: median(runs, |run| run.memory),
         }
     }
@@ -54,93 +58,89 @@ impl Figure {
 
 fn main() {
     let program = env!("CARGO_BIN_EXE_leeward");
-    let named: Vec<String> = std::env::args().skip(1).filter(|word| !word.starts_with('-')).collect();
-    for (part, run) in [("one", one as fn(&str)), ("plans", fleet::plans), ("incidents", fleet::incidents)] {
-        if named.is_empty() || named.iter().any(|word| word == part) {
+    let selected: Vec<String> = std::env::args().skip(1).filter(|arg| !arg.starts_with('-')).collect();
+    for (part, run) in
+        [("one", bench_one_cluster as fn(&str)), ("plans", fleet::bench_plan_all), ("incidents", fleet::bench_status)]
+    {
+        if selected.is_empty() || selected.iter().any(|arg| arg == part) {
             run(program);
         }
     }
 }
 
-/// Prints what planning for one cluster takes.
-fn one(program: &str) {
-    let (_keep, repo) = repository();
+fn bench_one_cluster(program: &str) {
+    let (_temp_dir, repo) = generate_repo();
     let root = "apps/team0/app0";
     let target = ["--storage", "minio-a", "--to", "minio-b"];
-    let named = [&["plan", "--cluster", "apps/team0/app0:ns0/cluster1"], &target[..]].concat();
-    let found = [&["plan", "--cluster", "ns0/cluster1"], &target[..]].concat();
+    let with_root = [&["plan", "--cluster", "apps/team0/app0:ns0/cluster1"], &target[..]].concat();
+    let without_root = [&["plan", "--cluster", "ns0/cluster1"], &target[..]].concat();
     let build = vec!["build", root, "--base", "HEAD", "--load-restrictor", "none"];
-    let peer = measure(&repo, "kubectl", &["kustomize", root, "--load-restrictor", "LoadRestrictionsNone"], RUNS);
+
+    let baseline = measure(&repo, "kubectl", &["kustomize", root, "--load-restrictor", "LoadRestrictionsNone"], RUNS);
     println!("{} files, {ROOTS} kustomizations; median of {RUNS} runs", ROOTS * (MANIFESTS + 2));
-    row("kubectl kustomize, one build", peer, peer);
-    for (name, args) in [("plan, root named", named), ("plan, root to be found", found), ("build", build)] {
-        row(&format!("leeward {name}"), measure(&repo, program, &args, RUNS), peer);
+    print_row("kubectl kustomize, one build", baseline, baseline);
+    for (name, args) in [("plan, root named", with_root), ("plan, root to be found", without_root), ("build", build)] {
+        print_row(&format!("leeward {name}"), measure(&repo, program, &args, RUNS), baseline);
     }
 }
 
-/// Prints a row: wall and processor time, memory, and all as ratios to the peer.
-fn row(name: &str, figure: Figure, peer: Figure) {
-    let time = |own: Duration, peer: Duration| {
-        format!("{:>6} ms {:>6.2}x", own.as_millis(), own.as_secs_f64() / peer.as_secs_f64().max(1e-9))
+/// Prints a measurement, and each value as a multiple of `baseline`.
+fn print_row(name: &str, measurement: Measurement, baseline: Measurement) {
+    let time = |value: Duration, baseline: Duration| {
+        format!("{:>6} ms {:>6.2}x", value.as_millis(), value.as_secs_f64() / baseline.as_secs_f64().max(1e-9))
     };
-    let wall = time(figure.wall, peer.wall);
-    let busy = time(figure.busy, peer.busy);
-    let memory = (figure.memory / 1024.0, figure.memory / peer.memory);
-    println!("{name:<34} wall {wall}   cpu {busy}   peak {:>4.0} MiB {:>5.2}x", memory.0, memory.1);
+    let wall = time(measurement.wall, baseline.wall);
+    let cpu = time(measurement.cpu, baseline.cpu);
+    let memory_mib = measurement.memory / 1024.0;
+    let memory_ratio = measurement.memory / baseline.memory;
+    println!("{name:<34} wall {wall}   cpu {cpu}   peak {memory_mib:>4.0} MiB {memory_ratio:>5.2}x");
 }
 
-/// Runs a command so many times, and once before, and returns the medians.
-fn measure(repo: &Path, program: &str, args: &[&str], runs: usize) -> Figure {
-    let runs: Vec<Figure> = (0..=runs).map(|_| once(repo, program, args)).skip(1).collect();
-    Figure::of(&runs)
+/// Runs a command once to warm the caches, and returns the medians of `runs` further runs.
+fn measure(repo: &Path, program: &str, args: &[&str], runs: usize) -> Measurement {
+    let runs: Vec<Measurement> = (0..=runs).map(|_| measure_once(repo, program, args)).skip(1).collect();
+    Measurement::median(&runs)
 }
 
-/// Runs a command once.
-fn once(repo: &Path, program: &str, args: &[&str]) -> Figure {
+fn measure_once(repo: &Path, program: &str, args: &[&str]) -> Measurement {
     let started = Instant::now();
     let mut command = Command::new(program);
     command.args(args).current_dir(repo).stdout(Stdio::null()).stderr(Stdio::null()).stdin(Stdio::null());
     let child = command.spawn().unwrap_or_else(|error| panic!("{program}: {error}"));
     let used = child.wait4().unwrap();
     assert!(used.status.success(), "{program} {args:?}");
+
     let wall = started.elapsed();
     let usage = used.rusage;
     let memory = f64::from(u32::try_from(usage.maxrss / 1024).unwrap());
-    Figure { wall, busy: usage.utime + usage.stime, memory }
+    Measurement { wall, cpu: usage.utime + usage.stime, memory }
 }
 
-/// Returns a generated repository.
-fn repository() -> (TempDir, PathBuf) {
-    let keep = TempDir::new().unwrap();
-    let repo = keep.path().join("repo");
+fn generate_repo() -> (TempDir, PathBuf) {
+    let temp_dir = TempDir::new().unwrap();
+    let repo = temp_dir.path().join("repo");
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops");
     for file in ["base/pxc/cluster.yaml", "base/pxc/kustomization.yaml", "leeward.yaml"] {
         write(&repo.join(file), &std::fs::read_to_string(examples.join(file)).unwrap());
     }
     for number in 0..ROOTS {
-        root(&repo, number);
+        write_root(&repo, number);
     }
-    commit(&repo);
-    (keep, repo)
+    commit_all(&repo);
+    (temp_dir, repo)
 }
 
-/// Commits everything, packed as a clone would be.
-fn commit(repo: &Path) {
-    git(repo, &["init", "-q", "-b", "main"]);
-    git(repo, &["add", "-A"]);
-    git(repo, &["commit", "-q", "-m", "bench"]);
-    git(repo, &["repack", "-q", "-a", "-d"]);
-}
-
-/// Runs git.
-fn git(repo: &Path, args: &[&str]) {
-    let who = ["-c", "user.name=bench", "-c", "user.email=bench@example.org", "-c", "gc.auto=0"];
-    let status = Command::new("git").args(who).args(args).current_dir(repo).stdout(Stdio::null()).status().unwrap();
-    assert!(status.success(), "git {args:?}");
+/// Initializes the repository, commits all files, and packs the objects as in a fresh clone.
+fn commit_all(repo: &Path) {
+    git::run(repo, &["init", "-q", "-b", "main"]);
+    git::run(repo, &["config", "gc.auto", "0"]);
+    git::run(repo, &["add", "-A"]);
+    git::run(repo, &["commit", "-q", "-m", "bench"]);
+    git::run(repo, &["repack", "-q", "-a", "-d"]);
 }
 
 /// Writes one root with its manifests and the Flux object that deploys it; every hundredth has a cluster.
-fn root(repo: &Path, number: usize) {
+fn write_root(repo: &Path, number: usize) {
     let path = format!("apps/team{}/app{number}", number % 50);
     let mut resources = String::new();
     for manifest in 0..MANIFESTS {
@@ -158,11 +158,11 @@ fn root(repo: &Path, number: usize) {
         "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nnamespace: ns{number}\nresources:\n{resources}"
     );
     write(&repo.join(format!("{path}/kustomization.yaml")), &text);
-    deploy(repo, &format!("app{number}"), &path);
+    write_flux_kustomization(repo, &format!("app{number}"), &path);
 }
 
 /// Writes the Flux object that deploys a folder.
-fn deploy(repo: &Path, name: &str, path: &str) {
+fn write_flux_kustomization(repo: &Path, name: &str, path: &str) {
     let flux = format!(
         "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata:\n  name: {name}\n  namespace: flux-system\n\
          spec:\n  interval: 10m\n  path: ./{path}\n  prune: true\n  sourceRef:\n    kind: GitRepository\n    name: gitops\n"
@@ -170,7 +170,6 @@ fn deploy(repo: &Path, name: &str, path: &str) {
     write(&repo.join(format!("flux/{name}.yaml")), &flux);
 }
 
-/// Writes a file.
 fn write(path: &Path, text: &str) {
     std::fs::create_dir_all(path.parent().unwrap()).unwrap();
     std::fs::write(path, text).unwrap();

@@ -1,13 +1,30 @@
-//! What is generated, mutated, or held against large corpora and every version of the operator. Each folder says by which
-//! variable it runs longer; `cargo test --test long laws::` runs those of one folder.
+//! Tests with many inputs: generated repositories, fuzzed files, public corpora and every operator version.
+//!
+//! By default each test runs a few fixed seeds. Each module names the environment variables for a longer run.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail as tests do")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "a panic in a helper fails the test")]
 
 mod corpus;
 mod corpus_edit;
 mod fuzz;
 mod mutation;
 mod properties;
+mod reference_build;
 #[path = "../support/mod.rs"]
 mod support;
 mod versions;
+
+use std::process::Command;
+
+use crate::support::repo::Run;
+
+/// Returns the number in an environment variable, or `None` if it is not set. Panics on any other text.
+fn env_number(name: &str) -> Option<u64> {
+    let text = support::repo::variable(name)?.into_string().unwrap();
+    Some(text.parse().unwrap_or_else(|_| panic!("{name}={text} is not a number")))
+}
+
+/// Runs leeward without also running the commands that it suggests. Use it when another run has already checked them.
+fn run_without_suggestion_check(command: &mut Command) -> Run {
+    Run::from_output(command.output().unwrap())
+}

@@ -10,6 +10,7 @@ pub(crate) mod gitops;
 pub(crate) mod http;
 pub(crate) mod json;
 pub(crate) mod kube_api;
+pub(crate) mod kustomize_input;
 pub(crate) mod merged_incident;
 pub(crate) mod random;
 pub(crate) mod refusal;

@@ -1,4 +1,6 @@
-//! `docs/findings.md` has a row for each finding that the program can show, and no other row.
+//! Checks that `docs/findings.md` lists exactly the findings (refusals, warnings and notes) that leeward can report.
+//!
+//! The code has no central list of finding ids, so these tests search the source text for them.
 
 use std::collections::BTreeSet;
 
@@ -6,8 +8,8 @@ use leeward::diagnose::Cause;
 
 use crate::project::layers::rooms;
 
-/// What comes before the id of a finding in the sources.
-const BEFORE: [&str; 9] = [
+/// The source text that precedes a finding id. The first four are the constructors of `Finding`.
+const ID_PREFIXES: [&str; 9] = [
     "Finding::of(",
     "Finding::refuse(",
     "Finding::warn(",
@@ -19,20 +21,23 @@ const BEFORE: [&str; 9] = [
     "_ID: &str = ",
 ];
 
-/// Returns the word in quotes at the start of a text.
-fn quoted(text: &str) -> Option<&str> {
+/// Returns the content of the string literal at the start of `text`.
+fn leading_literal(text: &str) -> Option<&str> {
     text.trim_start().strip_prefix('"')?.split('"').next()
 }
 
-/// Returns the ids that a source names.
-fn ids(source: &str) -> Vec<String> {
-    let places = BEFORE.iter().flat_map(|before| source.match_indices(before));
+fn find_finding_ids(source: &str) -> Vec<String> {
+    let matches = ID_PREFIXES.iter().flat_map(|prefix| source.match_indices(prefix));
     let is_id = |word: &&str| word.starts_with(|c: char| c.is_ascii_lowercase()) && !word.contains(['.', ' ', '`']);
-    places.filter_map(|(at, before)| quoted(&source[at + before.len()..])).filter(is_id).map(str::to_owned).collect()
+    matches
+        .filter_map(|(offset, prefix)| leading_literal(&source[offset + prefix.len()..]))
+        .filter(is_id)
+        .map(str::to_owned)
+        .collect()
 }
 
-/// Returns the first words in backticks of the rows of a page's tables.
-fn rows(page: &str) -> Vec<String> {
+/// Returns the first cell of each table row in a page of `docs/`, if that cell is code.
+fn table_keys(page: &str) -> Vec<String> {
     let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("docs").join(page);
     let text = std::fs::read_to_string(path).unwrap();
     let row = |line: &str| line.strip_prefix("| `")?.split('`').next().map(str::to_owned);
@@ -43,30 +48,36 @@ fn rows(page: &str) -> Vec<String> {
 fn the_page_of_findings_lists_each_one_once_and_in_order() {
     let rooms = rooms();
     let sources: Vec<&String> = rooms.values().flatten().map(|(_, text)| text).collect();
-    let known: BTreeSet<String> = sources.iter().flat_map(|text| ids(text)).collect();
-    let listed = rows("findings.md");
+    let in_code: BTreeSet<String> = sources.iter().flat_map(|text| find_finding_ids(text)).collect();
+    let listed = table_keys("findings.md");
     let unique: BTreeSet<String> = listed.iter().cloned().collect();
-    let missing: Vec<_> = known.difference(&unique).collect();
-    let gone: Vec<_> = unique.difference(&known).collect();
-    assert!(missing.is_empty() && gone.is_empty(), "not in docs/findings.md: {missing:?}; no longer shown: {gone:?}");
+
+    let missing: Vec<_> = in_code.difference(&unique).collect();
+    let obsolete: Vec<_> = unique.difference(&in_code).collect();
+    assert!(
+        missing.is_empty() && obsolete.is_empty(),
+        "not in docs/findings.md: {missing:?}; no longer shown: {obsolete:?}"
+    );
     assert_eq!(listed.len(), unique.len(), "a finding is listed twice");
-    let n_tables = listed.windows(2).filter(|pair| pair[0] > pair[1]).count() + 1;
-    assert_eq!(n_tables, 3, "the rows of a table are not in order");
+
+    // The page has three sorted tables, so the alphabetical order starts over twice.
+    let table_count = listed.windows(2).filter(|pair| pair[0] > pair[1]).count() + 1;
+    assert_eq!(table_count, 3, "the rows of a table are not in order");
 }
 
 #[test]
-fn the_id_of_each_finding_can_be_read_in_the_sources() {
+fn no_finding_id_is_hidden_from_the_text_search() {
     for (path, text) in rooms().values().flatten() {
-        for (at, before) in BEFORE[..4].iter().flat_map(|before| text.match_indices(before)) {
-            let id = text[at + before.len()..].split(',').next().unwrap().trim();
-            assert!(id.starts_with('"') || id == "id" || id.ends_with("_ID"), "{}: {before}{id}", path.display());
+        for (offset, prefix) in ID_PREFIXES[..4].iter().flat_map(|prefix| text.match_indices(prefix)) {
+            let id = text[offset + prefix.len()..].split(',').next().unwrap().trim();
+            assert!(id.starts_with('"') || id == "id" || id.ends_with("_ID"), "{}: {prefix}{id}", path.display());
         }
     }
 }
 
 #[test]
 fn the_page_of_diagnose_lists_each_cause() {
-    let listed = rows("diagnose.md");
+    let listed = table_keys("diagnose.md");
     let missing: Vec<_> = Cause::ALL.iter().filter(|cause| !listed.iter().any(|row| row == cause.name())).collect();
     assert!(missing.is_empty(), "not in docs/diagnose.md: {missing:?}");
 }

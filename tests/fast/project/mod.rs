@@ -1,8 +1,9 @@
 //! Tests of the source layout, the documentation and the examples.
 
+// Cargo does not run the unit tests of a build script, so it is included here as a module.
 #[path = "../../../build.rs"]
-#[expect(dead_code, clippy::print_stdout, reason = "the build calls its entry, and cargo reads what it prints")]
-mod commit_name;
+#[expect(dead_code, clippy::print_stdout, reason = "only Cargo calls its `main`, and reads its output")]
+mod build_script;
 mod examples;
 mod findings;
 mod image;

@@ -1,13 +1,16 @@
-//! Pages that the program makes of itself: help, the schema of leeward.yaml, and what the docs say of them.
-//! `LEEWARD_UPDATE=1 cargo test --test fast it::pages` writes the help pages.
+//! Tests the reference material that leeward prints: help pages, JSON schemas, the man page and shell completions.
+//!
+//! `LEEWARD_UPDATE=1 cargo test --test fast project::pages` regenerates the snapshots in `tests/fixtures`.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use leeward::model::config::Config;
 
-/// The verbs with a page.
-const VERBS: [&[&str]; 12] = [
+use crate::support::repo::variable;
+
+/// The commands whose help has a snapshot. The empty one is `leeward` itself.
+const COMMANDS: [&[&str]; 12] = [
     &[],
     &["build"],
     &["diagnose"],
@@ -22,68 +25,61 @@ const VERBS: [&[&str]; 12] = [
     &["demo"],
 ];
 
-/// Returns the top of the repository.
-fn top() -> PathBuf {
+fn project_root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// Runs the program and returns stdout.
+/// Runs leeward and returns stdout.
 fn leeward(args: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_leeward")).args(args).env("COLUMNS", "100").output().unwrap();
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Returns whether files are to be written.
-#[expect(clippy::disallowed_methods, reason = "a variable says whether to write the pages")]
-fn updates() -> bool {
-    std::env::var_os("LEEWARD_UPDATE").is_some()
-}
-
-/// Compares a text with a file, or writes it.
-fn assert_file(path: &Path, text: &str) {
-    if updates() {
+/// Compares `text` with a file. With `LEEWARD_UPDATE`, writes the file first.
+fn assert_snapshot(path: &Path, text: &str) {
+    if variable("LEEWARD_UPDATE").is_some() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }
-    let kept = std::fs::read_to_string(path).unwrap_or_default();
-    assert_eq!(kept, text, "{}: run with LEEWARD_UPDATE=1", path.display());
+    let snapshot = std::fs::read_to_string(path).unwrap_or_default();
+    assert_eq!(snapshot, text, "{}: run with LEEWARD_UPDATE=1", path.display());
 }
 
 #[test]
-fn the_help_pages_are_the_kept_ones() {
-    for verb in VERBS {
-        let name = verb.first().unwrap_or(&"leeward");
-        let text = leeward(&[verb, &["--help"]].concat());
-        assert_file(&top().join(format!("tests/fixtures/help/{name}.txt")), &text);
+fn help_pages_match_their_snapshots() {
+    for command in COMMANDS {
+        let name = command.first().unwrap_or(&"leeward");
+        let text = leeward(&[command, &["--help"]].concat());
+        assert_snapshot(&project_root().join(format!("tests/fixtures/help/{name}.txt")), &text);
     }
 }
 
 #[test]
-fn the_short_help_of_each_verb_fits_a_screen() {
-    for verb in VERBS {
-        let text = leeward(&[verb, &["-h"]].concat());
+fn the_short_help_of_each_command_fits_a_screen() {
+    for command in COMMANDS {
+        let text = leeward(&[command, &["-h"]].concat());
         assert!(text.lines().count() <= 30, "{text}");
-        assert!(verb.is_empty() || text.contains("\nExamples:\n  leeward "), "{text}");
+        assert!(command.is_empty() || text.contains("\nExamples:\n  leeward "), "{text}");
     }
 }
 
 #[test]
-fn the_schemas_are_the_kept_ones_and_every_field_is_documented() {
+fn schemas_match_their_snapshots_and_describe_every_field() {
     let schema = leeward(&["schema"]);
-    assert_file(&top().join("tests/fixtures/leeward.schema.json"), &schema);
+    assert_snapshot(&project_root().join("tests/fixtures/leeward.schema.json"), &schema);
     let diagnosis = leeward(&["schema", "diagnosis"]);
-    assert_file(&top().join("tests/fixtures/diagnosis.schema.json"), &diagnosis);
+    assert_snapshot(&project_root().join("tests/fixtures/diagnosis.schema.json"), &diagnosis);
     let verdict = leeward(&["schema", "verdict"]);
-    assert_file(&top().join("tests/fixtures/verdict.schema.json"), &verdict);
+    assert_snapshot(&project_root().join("tests/fixtures/verdict.schema.json"), &verdict);
     let status = leeward(&["schema", "status"]);
-    assert_file(&top().join("tests/fixtures/status.schema.json"), &status);
+    assert_snapshot(&project_root().join("tests/fixtures/status.schema.json"), &status);
     for schema in [schema, diagnosis, verdict, status] {
         assert_documented(&serde_json::from_str(&schema).unwrap());
     }
 }
 
-/// Fails where a field of a schema has no description.
+/// Asserts that every field of a JSON schema has a description.
 fn assert_documented(schema: &serde_json::Value) {
     let definitions = schema["$defs"].as_object().unwrap().values();
     for (name, field) in definitions.chain([schema]).filter_map(|def| def["properties"].as_object()).flatten() {
@@ -92,28 +88,30 @@ fn assert_documented(schema: &serde_json::Value) {
 }
 
 #[test]
-fn the_example_of_leeward_yaml_is_one_and_shows_every_field() {
-    let page = std::fs::read_to_string(top().join("docs/configuration.md")).unwrap();
+fn the_documented_configuration_is_valid_and_shows_every_field() {
+    let page = std::fs::read_to_string(project_root().join("docs/configuration.md")).unwrap();
     let example = page.split("```yaml\n# leeward.yaml\n").nth(1).and_then(|rest| rest.split("```").next());
     let config = Config::parse(example.expect("the page shows a leeward.yaml")).unwrap();
-    let written = serde_json::to_value(&config).unwrap();
+    let serialized = serde_json::to_value(&config).unwrap();
+
     let schema: serde_json::Value = serde_json::from_str(&leeward(&["schema"])).unwrap();
     let fields =
         |name: &str| schema["$defs"][name]["properties"].as_object().unwrap().keys().cloned().collect::<Vec<_>>();
-    let shown: String = written.to_string();
+    let example_json: String = serialized.to_string();
     for field in fields("TargetEntry").into_iter().chain(fields("ClusterEntry")) {
-        assert!(shown.contains(&format!("\"{field}\":")), "the example does not show `{field}`");
+        assert!(example_json.contains(&format!("\"{field}\":")), "the example does not show `{field}`");
     }
 }
 
 #[test]
-fn each_shell_has_a_script_and_the_manual_page_names_every_verb() {
+fn each_shell_has_completions_and_the_man_page_lists_the_commands() {
     for shell in ["bash", "elvish", "fish", "powershell", "zsh"] {
         assert!(leeward(&["completions", shell]).contains("LEEWARD_COMPLETE"), "{shell}");
     }
     let page = leeward(&["man"]);
-    for verb in ["demo", "build", "diagnose", "plan", "propose", "preview", "verify", "status", "schema", "completions"]
+    for command in
+        ["demo", "build", "diagnose", "plan", "propose", "preview", "verify", "status", "schema", "completions"]
     {
-        assert!(page.contains(verb), "{verb}");
+        assert!(page.contains(command), "{command}");
     }
 }

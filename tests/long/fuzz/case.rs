@@ -1,64 +1,66 @@
-//! Random builds: bases, overlays and components with transformers and patches.
+//! Generates the input of one fuzz case: a base, an overlay and sometimes a component, with random transformers and patches.
+//!
+//! Most functions return YAML text. They add any file that this text needs to `files`, and record new objects in
+//! `objects`, so that later patches can target them.
 #![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
 
 use std::collections::BTreeMap;
 
 use crate::fuzz::features;
-use crate::fuzz::objects::{Known, object, pod};
-use crate::fuzz::yaml::{Writer, double_quoted};
+use crate::fuzz::objects::{GeneratedObject, generate_object, pod};
+use crate::fuzz::yaml::{YamlGenerator, double_quoted};
 use crate::support::random::Random;
 
-/// The files of a build; its root is `over`.
-pub(crate) type Case = BTreeMap<String, String>;
+/// File contents by path. The folder to build is `over`.
+pub(crate) type CaseFiles = BTreeMap<String, String>;
 
-/// Returns the case of a seed.
-pub(crate) fn case(seed: u64) -> Case {
+pub(crate) fn generate_case(seed: u64) -> CaseFiles {
     let mut random = Random::new(seed);
-    let mut files = Case::new();
-    let mut known = Vec::new();
+    let mut files = CaseFiles::new();
+    let mut objects = Vec::new();
     let mut base = "resources:\n".to_owned();
     for file in 0..=random.below(2) {
-        let text = resources(&mut random, &mut known);
+        let text = resource_file(&mut random, &mut objects);
         files.insert(format!("base/r{file}.yaml"), text);
         base.push_str(&format!("- r{file}.yaml\n"));
     }
     if random.one_in(3) {
-        base.push_str(&transformers(&mut random, &mut known, &mut files, "base"));
+        base.push_str(&transformers(&mut random, &mut objects, &mut files, "base"));
     }
     if files.contains_key("base/vars.yaml") {
         base = base.replacen("resources:\n", "resources:\n- vars.yaml\n", 1);
     }
     files.insert("base/kustomization.yaml".to_owned(), base);
-    let mut over = "resources:\n- ../base\n".to_owned();
+    let mut overlay = "resources:\n- ../base\n".to_owned();
     if random.one_in(3) {
-        files.insert("over/own.yaml".to_owned(), resources(&mut random, &mut known));
-        over.push_str("- own.yaml\n");
+        files.insert("over/own.yaml".to_owned(), resource_file(&mut random, &mut objects));
+        overlay.push_str("- own.yaml\n");
     }
     if random.one_in(4) {
-        let text = transformers(&mut random, &mut known, &mut files, "part");
+        let text = transformers(&mut random, &mut objects, &mut files, "part");
         let head = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\n";
         files.insert("part/kustomization.yaml".to_owned(), format!("{head}{text}"));
-        over.push_str("components: [../part]\n");
+        overlay.push_str("components: [../part]\n");
     }
-    over.push_str(&transformers(&mut random, &mut known, &mut files, "over"));
+    overlay.push_str(&transformers(&mut random, &mut objects, &mut files, "over"));
     if random.one_in(3) {
-        over.push_str("sortOptions: {order: fifo}\n");
+        overlay.push_str("sortOptions: {order: fifo}\n");
     }
     if files.contains_key("over/vars.yaml") {
-        over = over.replacen("resources:\n", "resources:\n- vars.yaml\n", 1);
+        overlay = overlay.replacen("resources:\n", "resources:\n- vars.yaml\n", 1);
     }
-    files.insert("over/kustomization.yaml".to_owned(), over);
+    files.insert("over/kustomization.yaml".to_owned(), overlay);
     files
 }
 
-/// A file of objects.
-fn resources(random: &mut Random, known: &mut Vec<Known>) -> String {
+/// Returns a file with one to four objects, and random separators and line endings.
+fn resource_file(random: &mut Random, objects: &mut Vec<GeneratedObject>) -> String {
     let mut out = String::new();
     let count = 1 + random.below(4);
-    for at in 0..count {
-        let (is, text) = object(random);
-        known.push(is);
-        if at > 0 {
+    for index in 0..count {
+        let (object, text) = generate_object(random);
+        objects.push(object);
+        if index > 0 {
             out.push_str(random.pick(&["---\n", "---\n", "--- # next\n", "---\n---\n"]));
         }
         out.push_str(&text);
@@ -67,29 +69,34 @@ fn resources(random: &mut Random, known: &mut Vec<Known>) -> String {
         0 => out.truncate(out.trim_end_matches('\n').len()),
         1 => out = out.replace('\n', "\r\n"),
         2 => out.push_str("---\n"),
-        3 => out.push_str(&list(random, known)),
+        3 => out.push_str(&list_document(random, objects)),
         _ => {}
     }
     out
 }
 
-/// A list object.
-fn list(random: &mut Random, known: &mut Vec<Known>) -> String {
+/// Returns a `List` document with one or two objects.
+fn list_document(random: &mut Random, objects: &mut Vec<GeneratedObject>) -> String {
     let mut out = format!("---\napiVersion: v1\nkind: {}\nitems:\n", random.pick(&["List", "ConfigMapList"]));
     for _ in 0..=random.below(2) {
-        let (is, text) = object(random);
-        known.push(is);
+        let (object, text) = generate_object(random);
+        objects.push(object);
         out.push_str(&format!("- {}\n", text.trim_end().replace('\n', "\n  ")));
     }
     out
 }
 
-/// Random transformer fields of a kustomization.
-fn transformers(random: &mut Random, known: &mut Vec<Known>, files: &mut Case, folder: &str) -> String {
+/// Returns the generator, transformer and patch fields for the kustomization in `folder`.
+fn transformers(
+    random: &mut Random,
+    objects: &mut Vec<GeneratedObject>,
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let mut out = String::new();
-    let does_more = random.one_in(2);
-    if does_more {
-        out.push_str(&features::generators(random, known, files, folder));
+    let uses_advanced_features = random.one_in(2);
+    if uses_advanced_features {
+        out.push_str(&features::generators(random, objects, files, folder));
     }
     for (field, values) in [
         ("namespace", &["ns-b", "\"01\"", "default"][..]),
@@ -130,46 +137,46 @@ fn transformers(random: &mut Random, known: &mut Vec<Known>, files: &mut Case, f
         ));
     }
     if random.one_in(8)
-        && let Some(is) = known.iter().find(|is| matches!(is.kind, "Deployment" | "StatefulSet"))
+        && let Some(object) = objects.iter().find(|object| matches!(object.kind, "Deployment" | "StatefulSet"))
     {
-        out.push_str(&format!("replicas: [{{name: {}, count: {}}}]\n", is.name, random.below(9)));
+        out.push_str(&format!("replicas: [{{name: {}, count: {}}}]\n", object.name, random.below(9)));
     }
-    out.push_str(&patch_fields(random, known, files, folder));
-    if does_more {
-        out.push_str(&features::others(random, known, files, folder));
+    out.push_str(&patch_fields(random, objects, files, folder));
+    if uses_advanced_features {
+        out.push_str(&features::advanced_fields(random, objects, files, folder));
     }
     if out.is_empty() { "namePrefix: q-\n".to_owned() } else { out }
 }
 
-/// Random patch fields of a kustomization.
-fn patch_fields(random: &mut Random, known: &[Known], files: &mut Case, folder: &str) -> String {
+/// Returns some of `patches`, `patchesStrategicMerge` and `patchesJson6902`.
+fn patch_fields(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
     let mut out = String::new();
-    if random.one_in(2) && !known.is_empty() {
+    if random.one_in(2) && !objects.is_empty() {
         out.push_str("patches:\n");
-        for at in 0..=random.below(2) {
-            out.push_str(&patch(random, known, files, &format!("{folder}/p{at}.yaml")));
+        for index in 0..=random.below(2) {
+            out.push_str(&patch_entry(random, objects, files, &format!("{folder}/p{index}.yaml")));
         }
     }
-    if random.one_in(6) && !known.is_empty() {
-        files.insert(format!("{folder}/old.yaml"), merge(random, known));
+    if random.one_in(6) && !objects.is_empty() {
+        files.insert(format!("{folder}/old.yaml"), strategic_merge_patch(random, objects));
         out.push_str("patchesStrategicMerge: [old.yaml]\n");
     }
-    if random.one_in(8) && !known.is_empty() {
-        let is = &known[random.below(known.len())];
-        files.insert(format!("{folder}/old-json.yaml"), json(random));
-        let (group, version) = is.api_version.split_once('/').unwrap_or(("", is.api_version));
+    if random.one_in(8) && !objects.is_empty() {
+        let object = &objects[random.below(objects.len())];
+        files.insert(format!("{folder}/old-json.yaml"), json_patch(random));
+        let (group, version) = object.api_version.split_once('/').unwrap_or(("", object.api_version));
         out.push_str(&format!(
             "patchesJson6902:\n- target: {{group: {group:?}, version: {version}, kind: {}, name: {}}}\n  path: old-json.yaml\n",
-            is.kind, is.name
+            object.kind, object.name
         ));
     }
     out
 }
 
-/// An entry of `patches`.
-fn patch(random: &mut Random, known: &[Known], files: &mut Case, file: &str) -> String {
+/// Returns an entry of `patches`. The patch is either inline or stored in `file`.
+fn patch_entry(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, file: &str) -> String {
     let is_json = random.one_in(3);
-    let text = if is_json { json(random) } else { merge(random, known) };
+    let text = if is_json { json_patch(random) } else { strategic_merge_patch(random, objects) };
     let form = random.below(4);
     let mut out = match form {
         0 | 1 => {
@@ -180,14 +187,14 @@ fn patch(random: &mut Random, known: &[Known], files: &mut Case, file: &str) -> 
         _ => format!("- patch: {}\n", double_quoted(&text)),
     };
     if is_json || random.one_in(3) {
-        let is = &known[random.below(known.len())];
+        let object = &objects[random.below(objects.len())];
         let target = match random.below(6) {
-            0 => format!("kind: {}", is.kind),
-            1 => format!("name: {}.*", &is.name[..1]),
+            0 => format!("kind: {}", object.kind),
+            1 => format!("name: {}.*", &object.name[..1]),
             2 => "labelSelector: \"app in (l1, l2), last\"".to_owned(),
-            3 => format!("annotationSelector: last=v, kind: {}", is.kind),
-            4 => format!("kind: {}|Foo, namespace: {}", is.kind, is.namespace.unwrap_or("default")),
-            _ => format!("kind: {}, name: {}", is.kind, is.name),
+            3 => format!("annotationSelector: last=v, kind: {}", object.kind),
+            4 => format!("kind: {}|Foo, namespace: {}", object.kind, object.namespace.unwrap_or("default")),
+            _ => format!("kind: {}, name: {}", object.kind, object.name),
         };
         out.push_str(&format!("  target: {{{target}}}\n"));
     }
@@ -197,12 +204,12 @@ fn patch(random: &mut Random, known: &[Known], files: &mut Case, file: &str) -> 
     out
 }
 
-/// A strategic merge patch.
-fn merge(random: &mut Random, known: &[Known]) -> String {
-    let is = &known[random.below(known.len())];
-    let namespace = is.namespace.map(|namespace| format!("  namespace: {namespace}\n")).unwrap_or_default();
-    let name = if random.one_in(30) { "renamed" } else { &is.name };
-    let mut out = format!("apiVersion: {}\nkind: {}\nmetadata:\n  name: {name}\n{namespace}", is.api_version, is.kind);
+fn strategic_merge_patch(random: &mut Random, objects: &[GeneratedObject]) -> String {
+    let object = &objects[random.below(objects.len())];
+    let namespace = object.namespace.map(|namespace| format!("  namespace: {namespace}\n")).unwrap_or_default();
+    let name = if random.one_in(30) { "renamed" } else { &object.name };
+    let mut out =
+        format!("apiVersion: {}\nkind: {}\nmetadata:\n  name: {name}\n{namespace}", object.api_version, object.kind);
     match random.below(8) {
         0 => out.push_str("  labels: {app: patched, tier: null}\n"),
         1 => out.push_str("  annotations: {last: null, added: \"1\"}\n"),
@@ -217,7 +224,7 @@ fn merge(random: &mut Random, known: &[Known]) -> String {
     if random.one_in(14) {
         out.push_str(random.pick(&["$patch: delete\n", "$patch: replace\n"]));
     }
-    match is.kind {
+    match object.kind {
         "Deployment" | "StatefulSet" | "DaemonSet" => {
             let directive =
                 random.pick(&["", "", "", "      - $patch: replace\n", "      - name: c1\n        $patch: delete\n"]);
@@ -234,28 +241,28 @@ fn merge(random: &mut Random, known: &[Known]) -> String {
             "spec:\n  ports:\n  - {port: 9000, protocol: UDP}\n  selector: {$patch: replace, z: y}\n",
         ])),
         "ConfigMap" | "Secret" => {
-            let mut writer = Writer { random, anchors: Vec::new() };
+            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
             out.push_str("data:\n");
-            for at in 0..=writer.random.below(3) {
-                out.push_str(&format!("  k{at}:{}", writer.value(2, 0)));
+            for index in 0..=yaml.random.below(3) {
+                out.push_str(&format!("  k{index}:{}", yaml.value(2, 0)));
             }
         }
         "Foo" => {
-            let mut writer = Writer { random, anchors: Vec::new() };
-            out.push_str(&format!("spec:{}", writer.block_map(2, 3, false)));
+            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+            out.push_str(&format!("spec:{}", yaml.block_map(2, 3, false)));
         }
         _ => {}
     }
     out
 }
 
-/// A JSON patch.
-fn json(random: &mut Random) -> String {
+/// Returns a JSON 6902 patch, written as JSON or as YAML.
+fn json_patch(random: &mut Random) -> String {
     let mut out = String::new();
     let is_json = random.one_in(4);
-    for at in 0..=random.below(2) {
-        let is_risky = random.one_in(5);
-        let path = if is_risky {
+    for index in 0..=random.below(2) {
+        let may_fail = random.one_in(5);
+        let path = if may_fail {
             random.pick(&[
                 "/metadata/labels/app",
                 "/metadata/annotations/example.com~1z",
@@ -279,7 +286,7 @@ fn json(random: &mut Random) -> String {
                 "/metadata/annotations/y~0z",
             ])
         };
-        let operation = random.pick(if is_risky {
+        let operation = random.pick(if may_fail {
             &["add", "replace", "remove", "test", "copy", "move"]
         } else {
             &["add", "add", "replace"]
@@ -289,12 +296,12 @@ fn json(random: &mut Random) -> String {
                 .pick(&["1", "\"1\"", "null", "true", "1.50", "{\"a\": 9007199254740993}", "\"<b>\"", "[]"])
                 .to_owned()
         } else {
-            let mut writer = Writer { random, anchors: Vec::new() };
-            if writer.random.one_in(3) { writer.flow(1) } else { writer.scalar() }
+            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+            if yaml.random.one_in(3) { yaml.flow(1) } else { yaml.scalar() }
         };
         let from = "/metadata/labels/last";
         if is_json {
-            let comma = if at == 0 { "[" } else { "," };
+            let comma = if index == 0 { "[" } else { "," };
             out.push_str(&format!(
                 "{comma}{{\"op\": \"{operation}\", \"path\": \"{path}\", \"from\": \"{from}\", \"value\": {value}}}\n"
             ));

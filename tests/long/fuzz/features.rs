@@ -1,12 +1,15 @@
-//! Random generators, configurations, replacements and variables.
+//! Generates the less common kustomization fields for the fuzzer: generators, `configurations`, `replacements`, `vars`
+//! and `transformers`.
+//!
+//! Each function returns YAML for the kustomization in `folder`, and adds any file that this YAML needs to `files`.
 #![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
 
-use crate::fuzz::case::Case;
-use crate::fuzz::objects::{Known, NAMES};
-use crate::fuzz::yaml::{Writer, double_quoted};
+use crate::fuzz::case::CaseFiles;
+use crate::fuzz::objects::{GeneratedObject, NAMES};
+use crate::fuzz::yaml::{YamlGenerator, double_quoted};
 use crate::support::random::Random;
 
-/// Texts that are hard to carry.
+/// Values that need quoting, escaping or folding in YAML.
 const TEXTS: [&str; 24] = [
     "",
     "x",
@@ -34,8 +37,13 @@ const TEXTS: [&str; 24] = [
     "a very long text that has to be folded somewhere since it is longer than eighty letters, which is the width\n",
 ];
 
-/// Random generator fields; what they make becomes known.
-pub(crate) fn generators(random: &mut Random, known: &mut Vec<Known>, files: &mut Case, folder: &str) -> String {
+/// Returns `configMapGenerator`, `secretGenerator` and their options. Adds the generated objects to `objects`.
+pub(crate) fn generators(
+    random: &mut Random,
+    objects: &mut Vec<GeneratedObject>,
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let mut out = String::new();
     if random.one_in(3) {
         let options = [
@@ -51,34 +59,42 @@ pub(crate) fn generators(random: &mut Random, known: &mut Vec<Known>, files: &mu
             continue;
         }
         out.push_str(&format!("{field}:\n"));
-        for at in 0..=random.below(2) {
-            out.push_str(&generator(random, (kind, at), known, files, folder));
+        for index in 0..=random.below(2) {
+            out.push_str(&generator(random, kind, index, objects, files, folder));
         }
     }
     out
 }
 
-/// One generator.
+/// Returns one generator entry, which either creates an object or overrides an existing one.
 fn generator(
     random: &mut Random,
-    (kind, at): (&'static str, usize),
-    known: &mut Vec<Known>,
-    files: &mut Case,
+    kind: &'static str,
+    index: usize,
+    objects: &mut Vec<GeneratedObject>,
+    files: &mut CaseFiles,
     folder: &str,
 ) -> String {
-    let there: Vec<&Known> = known.iter().filter(|is| is.kind == kind).collect();
-    let over = if there.is_empty() || random.one_in(3) { None } else { Some(there[random.below(there.len())].clone()) };
-    let name = match &over {
-        Some(is) => is.name.clone(),
+    let same_kind: Vec<&GeneratedObject> = objects.iter().filter(|object| object.kind == kind).collect();
+    let overridden = if same_kind.is_empty() || random.one_in(3) {
+        None
+    } else {
+        Some(same_kind[random.below(same_kind.len())].clone())
+    };
+    let name = match &overridden {
+        Some(object) => object.name.clone(),
         None if random.one_in(4) => random.pick(&NAMES).to_owned(),
-        None => format!("gen{at}-{}", &folder[..1]),
+        None => format!("gen{index}-{}", &folder[..1]),
     };
     let mut out = format!("- name: {name}\n");
-    let namespace = over.as_ref().map_or_else(|| Some("ns-a").filter(|_| random.one_in(8)), |is| is.namespace);
+    let namespace = match &overridden {
+        Some(object) => object.namespace,
+        None => random.one_in(8).then_some("ns-a"),
+    };
     if let Some(namespace) = namespace {
         out.push_str(&format!("  namespace: {namespace}\n"));
     }
-    if over.is_some() || random.one_in(20) {
+    if overridden.is_some() || random.one_in(20) {
         out.push_str(&format!(
             "  behavior: {}\n",
             random.pick(&["merge", "merge", "merge", "replace", "replace", "replace", "create"])
@@ -96,24 +112,24 @@ fn generator(
     if kind == "Secret" && random.one_in(3) {
         out.push_str(&format!("  type: {}\n", random.pick(&["Opaque", "kubernetes.io/tls", "\"1\""])));
     }
-    out.push_str(&sources(random, &format!("{kind}{at}"), files, folder));
-    if over.is_none() {
-        known.push(Known { api_version: "v1", kind, name, namespace });
+    out.push_str(&sources(random, &format!("{kind}{index}"), files, folder));
+    if overridden.is_none() {
+        objects.push(GeneratedObject { api_version: "v1", kind, name, namespace });
     }
     out
 }
 
-/// The sources of a generator.
-fn sources(random: &mut Random, stem: &str, files: &mut Case, folder: &str) -> String {
+/// Returns the `literals`, `files` and `env` fields of a generator. New files are named after `stem`.
+fn sources(random: &mut Random, stem: &str, files: &mut CaseFiles, folder: &str) -> String {
     let mut out = String::new();
     if random.one_in(2) {
         let count = random.below(4);
         let pairs: Vec<String> = (0..count)
-            .map(|at| {
+            .map(|index| {
                 // A kustomization may not hold control characters, not even escaped ones.
                 let text = TEXTS[random.below(TEXTS.len())].replace('\u{1b}', "");
                 let text = if random.one_in(4) { format!("'{text}'") } else { text };
-                double_quoted(&format!("{}{at}={text}", random.pick(&["k", "K.", "l-", "_"])))
+                double_quoted(&format!("{}{index}={text}", random.pick(&["k", "K.", "l-", "_"])))
             })
             .collect();
         out.push_str(&format!("  literals: [{}]\n", pairs.join(", ")));
@@ -129,43 +145,49 @@ fn sources(random: &mut Random, stem: &str, files: &mut Case, folder: &str) -> S
     }
     if random.one_in(3) {
         let mut text = String::new();
-        for at in 0..random.below(5) {
+        for index in 0..random.below(5) {
             let value = TEXTS[random.below(TEXTS.len())].replace('\n', " ");
+            // In these templates, `@` stands for the index and `#` for the value.
             let line = random.pick(&["E@=#", "  E@=#", "# no", "", "E@", "E@ =#", "export@=#", "E@=\"#\""]);
-            text.push_str(&line.replace('@', &at.to_string()).replace('#', &value));
+            text.push_str(&line.replace('@', &index.to_string()).replace('#', &value));
             text.push_str(random.pick(&["\n", "\n", "\r\n"]));
         }
         files.insert(format!("{folder}/{stem}.env"), text);
-        out.push_str(&format!("  {}: {stem}.env\n", "env"));
+        out.push_str(&format!("  env: {stem}.env\n"));
     }
     out
 }
 
-/// Random configurations, replacements, plugins and variables.
-pub(crate) fn others(random: &mut Random, known: &[Known], files: &mut Case, folder: &str) -> String {
+/// Returns some of `configurations`, `replacements`, `transformers` and `vars`.
+pub(crate) fn advanced_fields(
+    random: &mut Random,
+    objects: &[GeneratedObject],
+    files: &mut CaseFiles,
+    folder: &str,
+) -> String {
     let mut out = String::new();
     if random.one_in(4) {
         out.push_str(&configurations(random, files, folder));
     }
-    if known.is_empty() {
+    if objects.is_empty() {
         return out;
     }
     if random.one_in(3) {
-        out.push_str(&replacements(random, known, files, folder));
+        out.push_str(&replacements(random, objects, files, folder));
     }
     if random.one_in(5) {
-        out.push_str(&plugins(random, known, files, folder));
+        out.push_str(&plugins(random, objects, files, folder));
     }
     if random.one_in(6) {
-        out.push_str(&variables(random, known, files, folder));
+        out.push_str(&variables(random, objects, files, folder));
     }
     out
 }
 
-/// A file of transformer configuration, and the field that names it.
-fn configurations(random: &mut Random, files: &mut Case, folder: &str) -> String {
+/// Adds a file with custom field specs for the built-in transformers, and returns the field that loads it.
+fn configurations(random: &mut Random, files: &mut CaseFiles, folder: &str) -> String {
     let mut out = String::new();
-    for list in [
+    for transformer in [
         "namePrefix",
         "nameSuffix",
         "namespace",
@@ -180,9 +202,9 @@ fn configurations(random: &mut Random, files: &mut Case, folder: &str) -> String
         if !random.one_in(4) {
             continue;
         }
-        out.push_str(&format!("{list}:\n"));
+        out.push_str(&format!("{transformer}:\n"));
         for _ in 0..=random.below(2) {
-            let path = match list {
+            let path = match transformer {
                 "namePrefix" | "nameSuffix" => random.pick(&["spec/name", "metadata/name", "spec/list/name"]),
                 "namespace" => {
                     random.pick(&["spec/namespace", "metadata/namespace", "subjects/namespace", "metadata/name"])
@@ -218,7 +240,7 @@ fn configurations(random: &mut Random, files: &mut Case, folder: &str) -> String
     "configurations: [config.yaml]\n".to_owned()
 }
 
-/// Fields that name other objects.
+/// Returns a `nameReference` configuration, which declares fields that contain the name of another object.
 fn name_references(random: &mut Random) -> String {
     let mut out = String::new();
     out.push_str("nameReference:\n");
@@ -230,7 +252,7 @@ fn name_references(random: &mut Random) -> String {
             "kind: Deployment\n  group: apps",
             "version: v1",
         ]);
-        let by = random.pick(&["kind: Foo", "kind: Deployment", "kind: ConfigMap", "group: apps"]);
+        let referrer = random.pick(&["kind: Foo", "kind: Deployment", "kind: ConfigMap", "group: apps"]);
         let path = random.pick(&[
             "spec/ref",
             "spec/list/name",
@@ -238,26 +260,26 @@ fn name_references(random: &mut Random) -> String {
             "data/k0",
             "spec/template/spec/containers/name",
         ]);
-        out.push_str(&format!("- {target}\n  fieldSpecs: [{{{by}, path: {path}}}]\n"));
+        out.push_str(&format!("- {target}\n  fieldSpecs: [{{{referrer}, path: {path}}}]\n"));
     }
     out
 }
 
-/// A selector of one of the known objects.
-fn selector(random: &mut Random, known: &[Known]) -> String {
-    let is = &known[random.below(known.len())];
+/// Returns the fields of a selector that is derived from one of `objects`.
+fn selector(random: &mut Random, objects: &[GeneratedObject]) -> String {
+    let object = &objects[random.below(objects.len())];
     match random.below(10) {
-        8 => format!("name: '{}.*'", &is.name[..1]),
-        9 => format!("kind: '{}|Foo', name: '.*-.*'", is.kind),
-        0 => format!("kind: {}", is.kind),
-        1 => format!("name: {}", is.name),
-        2 => format!("kind: {}, namespace: {}", is.kind, is.namespace.unwrap_or("default")),
-        _ => format!("kind: {}, name: {}", is.kind, is.name),
+        8 => format!("name: '{}.*'", &object.name[..1]),
+        9 => format!("kind: '{}|Foo', name: '.*-.*'", object.kind),
+        0 => format!("kind: {}", object.kind),
+        1 => format!("name: {}", object.name),
+        2 => format!("kind: {}, namespace: {}", object.kind, object.namespace.unwrap_or("default")),
+        _ => format!("kind: {}, name: {}", object.kind, object.name),
     }
 }
 
-/// A field path.
-fn path(random: &mut Random, kind: &str) -> String {
+/// Returns a field path that an object of this kind may have.
+fn field_path(random: &mut Random, kind: &str) -> String {
     let common = [
         "metadata.name",
         "metadata.labels.app",
@@ -265,7 +287,7 @@ fn path(random: &mut Random, kind: &str) -> String {
         "metadata.annotations.[example.com/z]",
         "metadata.namespace",
     ];
-    let own: &[&str] = match kind {
+    let specific: &[&str] = match kind {
         "Deployment" | "StatefulSet" | "DaemonSet" => &[
             "spec.template.spec.containers.[name=c0].image",
             "spec.template.spec.containers.0.name",
@@ -281,36 +303,39 @@ fn path(random: &mut Random, kind: &str) -> String {
         "Service" => &["spec.ports.0.port", "spec.ports.[port=443].name", "spec.selector.app", "spec.ports.-"],
         _ => &["spec", "spec.ref", "spec.alpha", "spec.list.0"],
     };
-    if random.one_in(3) || own.is_empty() { random.pick(&common).to_owned() } else { random.pick(own).to_owned() }
+    if random.one_in(3) || specific.is_empty() {
+        random.pick(&common).to_owned()
+    } else {
+        random.pick(specific).to_owned()
+    }
 }
 
-/// Random replacements.
-fn replacements(random: &mut Random, known: &[Known], files: &mut Case, folder: &str) -> String {
+fn replacements(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
     let mut out = String::new();
     for _ in 0..=random.below(2) {
-        let is = known[random.below(known.len())].clone();
-        let mut source = format!("kind: {}, name: {}", is.kind, is.name);
-        if let Some(namespace) = is.namespace {
+        let object = objects[random.below(objects.len())].clone();
+        let mut source = format!("kind: {}, name: {}", object.kind, object.name);
+        if let Some(namespace) = object.namespace {
             source.push_str(&format!(", namespace: {namespace}"));
         }
         if random.one_in(2) {
-            source.push_str(&format!(", fieldPath: '{}'", path(random, is.kind)));
+            source.push_str(&format!(", fieldPath: '{}'", field_path(random, object.kind)));
         }
         let options = ["", "", "", ", options: {delimiter: \"-\"}", ", options: {delimiter: \":\", index: 1}"];
         source.push_str(random.pick(&options));
         let mut targets = String::new();
         for _ in 0..=random.below(2) {
-            let to = known[random.below(known.len())].kind;
-            let mut select = if random.one_in(2) { format!("kind: {to}") } else { selector(random, known) };
+            let target_kind = objects[random.below(objects.len())].kind;
+            let mut select = if random.one_in(2) { format!("kind: {target_kind}") } else { selector(random, objects) };
             if random.one_in(5) {
                 select.push_str(", labelSelector: app=l1");
             }
             let mut target = format!("select: {{{select}}}");
             if random.one_in(4) {
-                target.push_str(&format!(", reject: [{{{}}}]", selector(random, known)));
+                target.push_str(&format!(", reject: [{{{}}}]", selector(random, objects)));
             }
             if !random.one_in(6) {
-                target.push_str(&format!(", fieldPaths: ['{}']", path(random, to)));
+                target.push_str(&format!(", fieldPaths: ['{}']", field_path(random, target_kind)));
             }
             target.push_str(random.pick(&[
                 "",
@@ -330,43 +355,46 @@ fn replacements(random: &mut Random, known: &[Known], files: &mut Case, folder: 
     format!("replacements:\n{out}")
 }
 
-/// Random variables, and an object that names them.
-fn variables(random: &mut Random, known: &[Known], files: &mut Case, folder: &str) -> String {
+/// Returns `vars`, and adds a Deployment that uses them. Their names start with the first letter of `folder`.
+fn variables(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
     let mut out = "vars:\n".to_owned();
     for name in ["A", "B"].iter().take(1 + random.below(2)) {
-        let is = known[random.below(known.len())].clone();
-        let namespace =
-            is.namespace.filter(|_| random.one_in(2)).map(|text| format!(", namespace: {text}")).unwrap_or_default();
+        let object = objects[random.below(objects.len())].clone();
+        let namespace = object
+            .namespace
+            .filter(|_| random.one_in(2))
+            .map(|text| format!(", namespace: {text}"))
+            .unwrap_or_default();
         out.push_str(&format!(
             "- name: {}{name}\n  objref: {{apiVersion: {}, kind: {}, name: {}{namespace}}}\n",
             &folder[..1],
-            is.api_version,
-            is.kind,
-            is.name
+            object.api_version,
+            object.kind,
+            object.name
         ));
         if random.one_in(2) {
-            out.push_str(&format!("  fieldref: {{fieldPath: '{}'}}\n", path(random, is.kind)));
+            out.push_str(&format!("  fieldref: {{fieldPath: '{}'}}\n", field_path(random, object.kind)));
         }
     }
-    let writer = Writer { random, anchors: Vec::new() };
+    let yaml = YamlGenerator { random, anchors: Vec::new() };
     let mut text = format!(
         "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: vars-{folder}\nspec:\n  template:\n    spec:\n      containers:\n      - name: c\n        args:\n"
     );
-    for _ in 0..=writer.random.below(3) {
+    for _ in 0..=yaml.random.below(3) {
         let pieces = ["$(oA)", "$(bA)", "$(pA)", "$$", "$(bB)x", "-", "$", "$(", ")", "on", "1"];
-        let value: String = (0..=writer.random.below(3)).map(|_| writer.random.pick(&pieces)).collect();
+        let value: String = (0..=yaml.random.below(3)).map(|_| yaml.random.pick(&pieces)).collect();
         text.push_str(&format!("        - {}\n", double_quoted(&value)));
     }
     text.push_str(&format!(
         "        env:\n        - {{name: E, value: {}}}\n",
-        writer.random.pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
+        yaml.random.pick(&["$(oA)", "\"$(bA)\"", "$(bB)-x", "1", "null"])
     ));
     files.insert(format!("{folder}/vars.yaml"), text);
     out
 }
 
-/// Random generators and transformers that are objects.
-fn plugins(random: &mut Random, known: &[Known], files: &mut Case, folder: &str) -> String {
+/// Adds a file with configurations of built-in transformer plugins, and returns the field that loads it.
+fn plugins(random: &mut Random, objects: &[GeneratedObject], files: &mut CaseFiles, folder: &str) -> String {
     let specs = [
         "[{path: metadata/name}]",
         "[{path: metadata/labels, create: true}]",
@@ -375,8 +403,8 @@ fn plugins(random: &mut Random, known: &[Known], files: &mut Case, folder: &str)
         "[{path: spec/replicas, create: true}, {path: spec/namespace, kind: Deployment, create: true}]",
     ];
     let mut text = String::new();
-    for at in 0..=random.below(2) {
-        let target = selector(random, known);
+    for index in 0..=random.below(2) {
+        let target = selector(random, objects);
         let body = match random.below(9) {
             0 => "kind: PrefixTransformer\nprefix: t-".to_owned(),
             1 => "kind: PrefixSuffixTransformer\nprefix: t-\nsuffix: \"\"".to_owned(),
@@ -392,10 +420,10 @@ fn plugins(random: &mut Random, known: &[Known], files: &mut Case, folder: &str)
             ),
             _ => "kind: NamespaceTransformer".to_owned(),
         };
-        let is_written = !body.contains("target");
+        let needs_field_specs = !body.contains("target");
         let name = if body.contains("Namespace") { "t, namespace: ns" } else { "t" };
-        text.push_str(&format!("---\napiVersion: builtin\n{body}\nmetadata: {{name: {name}{at}}}\n"));
-        if is_written {
+        text.push_str(&format!("---\napiVersion: builtin\n{body}\nmetadata: {{name: {name}{index}}}\n"));
+        if needs_field_specs {
             text.push_str(&format!("fieldSpecs: {}\n", random.pick(&specs)));
         }
     }

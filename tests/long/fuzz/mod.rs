@@ -1,221 +1,148 @@
-//! The differential fuzzer: random builds here and by the libraries of kustomize, half of them 5.6.0 and half 5.8.1.
+//! Differential fuzzing: builds random kustomizations with the built-in builder and with kustomize, and compares them.
 //!
-//! `LEEWARD_FUZZ_CASES=5000 cargo test --release --test long fuzz:: -- --nocapture` runs 5,000 cases; `LEEWARD_FUZZ_SEED` sets the
-//! first seed, and `LEEWARD_FUZZ_MUTATE=1` damages each case first. Cases that differ are written to
-//! `target/fuzz-misses/<seed>`. Needs Go and its modules once, to build the other side; without `LEEWARD_FUZZ_CASES` nothing runs.
-#![expect(clippy::disallowed_methods, reason = "the environment says how long to run")]
+//! Half of the cases use kustomize 5.6.0 and half use 5.8.1. Cases that differ are saved in `target/fuzz-misses/SEED`.
+//! For a long run: `LEEWARD_FUZZ_CASES=5000 cargo test --release --test long fuzz:: -- --include-ignored --nocapture`.
+//!
+//! `LEEWARD_FUZZ_SEED` sets the first seed, `LEEWARD_FUZZ_MUTATE=1` damages one file of each case, and
+//! `LEEWARD_FUZZ_REFUSALS=1` lists the errors of kustomize.
 
-pub(crate) mod case;
-pub(crate) mod features;
-pub(crate) mod objects;
-pub(crate) mod yaml;
+#![expect(clippy::print_stdout, reason = "the test prints its totals")]
+
+mod case;
+mod features;
+mod objects;
+mod oracle;
+mod yaml;
 
 use std::collections::BTreeMap;
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
 
 use leeward::kustomize::{BuildError, Cache, Memory, Options, Version, build_as};
 
-/// The other side.
-struct Oracle {
-    /// The process.
-    child: Child,
-    /// Its answers.
-    answers: BufReader<std::process::ChildStdout>,
-}
+use crate::env_number;
+use crate::fuzz::oracle::Oracle;
+use crate::support::random::Random;
+use crate::support::repo::variable;
 
-impl Oracle {
-    /// Starts the program.
-    fn start(program: &str) -> Self {
-        let mut child = Command::new(program)
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::null())
-            .spawn()
-            .expect("the oracle starts");
-        let answers = BufReader::new(child.stdout.take().expect("its output is piped"));
-        Self { child, answers }
-    }
-
-    /// Builds a folder; `None` means the process died of it.
-    fn build(&mut self, folder: &Path) -> Option<(bool, String)> {
-        let input = self.child.stdin.as_mut().expect("its input is piped");
-        writeln!(input, "root {}", folder.display()).ok()?;
-        let mut line = String::new();
-        self.answers.read_line(&mut line).ok()?;
-        let answer: serde_json::Value = serde_json::from_str(&line).ok()?;
-        Some((answer["ok"] == true, answer["text"].as_str().unwrap_or_default().to_owned()))
-    }
-}
-
-impl Drop for Oracle {
-    fn drop(&mut self) {
-        drop(self.child.stdin.take());
-        drop(self.child.wait());
-    }
-}
-
-/// The figures.
-#[derive(Default)]
-struct Tally {
-    /// Same text.
-    identical: usize,
-    /// Both refuse.
-    both_fail: usize,
-    /// Why both refuse, by the last words of kustomize.
-    refusals: BTreeMap<String, usize>,
-    /// Outside the subset, by feature.
-    unsupported: BTreeMap<String, usize>,
-    /// Seeds that differ, with the reason.
-    misses: Vec<(u64, &'static str)>,
-}
-
-/// A number from the environment.
-#[expect(clippy::panic, reason = "a number that is none must not stand for the default")]
-fn setting(name: &str, default: u64) -> u64 {
-    let Some(text) = std::env::var_os(name) else { return default };
-    text.to_str().and_then(|text| text.parse().ok()).unwrap_or_else(|| panic!("{name} is not a number"))
-}
-
-/// Returns the path of the other side, built where it is not yet; says so where there is neither it nor Go. One
-/// that could be built and does not is a failure.
-fn oracle(test: &str, name: &str) -> Option<String> {
-    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/build.sh");
-    let output = Command::new(script).arg(name).output().expect("the build script runs");
-    if output.status.success() {
-        return Some(String::from_utf8_lossy(&output.stdout).trim().to_owned());
-    }
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let has_go = std::env::split_paths(&path).any(|folder| folder.join("go").is_file());
-    assert!(!has_go, "the oracle does not build: {}", String::from_utf8_lossy(&output.stderr));
-    crate::support::skip::skip(Some("oracle"), test, "no Go in `PATH` to build the other side");
-    None
+/// The result of building one case with both builders.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum FuzzOutcome {
+    Identical,
+    /// Contains the last part of kustomize's error message.
+    BothFail(String),
+    /// Contains the feature or limit because of which the built-in builder declined.
+    Unsupported(String),
+    /// A bug in the built-in builder.
+    Mismatch(&'static str),
 }
 
 #[test]
-fn builds_what_kustomize_builds() {
-    let test = "builds_what_kustomize_builds";
-    let first = setting("LEEWARD_FUZZ_SEED", 1);
-    let count = setting("LEEWARD_FUZZ_CASES", 0);
-    if count == 0 {
-        let command = "LEEWARD_FUZZ_CASES=5000 cargo test --release --test long fuzz:: -- --nocapture";
-        return crate::support::skip::skip(
-            None,
-            test,
-            &format!("it builds a program from Go modules; run `{command}`"),
-        );
-    }
-    let (Some(old), Some(new)) = (oracle(test, "oracle"), oracle(test, "oracle-5.8")) else { return };
-    let middle = first + count / 2;
-    let halves = [(old, Version::V5_6, first..middle), (new, Version::V5_8_1, middle..first + count)];
-    let tallies: Vec<Tally> = std::thread::scope(|scope| {
-        let runs: Vec<_> = halves.into_iter().map(|half| scope.spawn(|| run(half))).collect();
-        runs.into_iter().map(|run| run.join().expect("a half runs through")).collect()
-    });
-    let mut all = Tally::default();
-    for tally in tallies {
-        all.identical += tally.identical;
-        all.both_fail += tally.both_fail;
-        all.misses.extend(tally.misses);
-        for (reason, count) in tally.refusals {
-            *all.refusals.entry(reason).or_default() += count;
-        }
-        for (field, count) in tally.unsupported {
-            *all.unsupported.entry(field).or_default() += count;
-        }
-    }
-    println!(
-        "{count} cases: {} identical, {} fail on both sides, {} differ",
-        all.identical,
-        all.both_fail,
-        all.misses.len()
-    );
-    all.unsupported.iter().for_each(|(field, count)| println!("  unsupported {count:4}  {field}"));
-    if std::env::var_os("LEEWARD_FUZZ_REFUSALS").is_some() {
-        all.refusals.iter().for_each(|(reason, count)| println!("  refused {count:4}  {reason}"));
-    }
-    all.misses.iter().for_each(|(seed, reason)| println!("  {reason}: seed {seed}"));
-    assert!(all.misses.is_empty(), "cases differ");
+#[ignore = "compiles kustomize with Go"]
+fn matches_kustomize_5_6() {
+    let seeds = all_seeds();
+    fuzz("oracle", Version::V5_6, seeds.start..seeds.start.midpoint(seeds.end));
 }
 
-/// Runs a range of seeds against the program of a version.
-fn run((program, version, seeds): (String, Version, std::ops::Range<u64>)) -> Tally {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let mut oracle = Oracle::start(&program);
-    let mut tally = Tally::default();
+#[test]
+#[ignore = "compiles kustomize with Go"]
+fn matches_kustomize_5_8() {
+    let seeds = all_seeds();
+    fuzz("oracle-5.8", Version::V5_8_1, seeds.start.midpoint(seeds.end)..seeds.end);
+}
+
+fn all_seeds() -> Range<u64> {
+    let first = env_number("LEEWARD_FUZZ_SEED").unwrap_or(1);
+    let count = env_number("LEEWARD_FUZZ_CASES").unwrap_or(300);
+    assert!(count >= 2, "LEEWARD_FUZZ_CASES must allow one case for each kustomize version");
+    first..first + count
+}
+
+fn fuzz(oracle_name: &str, version: Version, seeds: Range<u64>) {
+    let mut oracle = Oracle::compile_and_start(oracle_name);
+    let mut counts: BTreeMap<FuzzOutcome, usize> = BTreeMap::new();
+    let mut mismatches = Vec::new();
+
     for seed in seeds {
-        let mut files = case::case(seed);
-        if setting("LEEWARD_FUZZ_MUTATE", 0) != 0 {
-            mutate(seed, &mut files);
+        let mut outcome = run_case(&mut oracle, version, seed);
+        match &mut outcome {
+            FuzzOutcome::Mismatch(reason) => mismatches.push(format!("seed {seed}: {reason}")),
+            // Count all errors together, unless the user wants them listed.
+            FuzzOutcome::BothFail(message) if variable("LEEWARD_FUZZ_REFUSALS").is_none() => message.clear(),
+            _ => {}
         }
-        let root = folder.path().join(seed.to_string());
-        write_files(&root, &files);
-        let theirs = oracle.build(&root.join("over")).unwrap_or_else(|| {
-            oracle = Oracle::start(&program);
-            (false, "the process died".to_owned())
-        });
-        let memory = Memory(files.iter().map(|(path, text)| (path.clone(), text.clone().into_bytes())).collect());
-        let ours = build_as(version, &memory, "over", &Options::default(), &Cache::new()).0;
-        let reason = match (&ours, &theirs) {
-            (Err(BuildError::Limit { .. }), (true, _)) => Some("passes a limit"),
-            (Err(BuildError::Read(_)), _) => Some("is not read"),
-            (Err(BuildError::Unsupported { field, .. } | BuildError::Limit { limit: field, .. }), _) => {
-                let field: String = field.split(" at byte").next().unwrap_or_default().to_owned();
-                *tally.unsupported.entry(field).or_default() += 1;
-                None
-            }
-            (Ok(built), (true, text)) if built.text == *text => {
-                tally.identical += 1;
-                None
-            }
-            (Err(_), (false, _)) => {
-                tally.both_fail += 1;
-                *tally
-                    .refusals
-                    .entry(theirs.1.split(": ").last().unwrap_or_default().chars().take(60).collect())
-                    .or_default() += 1;
-                None
-            }
-            (Ok(_), (true, _)) => Some("differs"),
-            (Ok(_), (false, _)) => Some("is accepted"),
-            (Err(_), (true, _)) => Some("fails"),
-        };
-        if let Some(reason) = reason {
-            let ours = ours.map_or_else(|error| error.to_string(), |built| built.text);
-            keep(seed, &files, &ours, &theirs.1);
-            tally.misses.push((seed, reason));
-        }
-        drop(std::fs::remove_dir_all(&root));
+        *counts.entry(outcome).or_default() += 1;
     }
-    tally
+
+    for (outcome, count) in counts {
+        println!("kustomize {}: {count:5} {outcome:?}", version.number());
+    }
+    assert!(mismatches.is_empty(), "{mismatches:#?}");
 }
 
-/// Damages one file of a case: what a reader must refuse, or read the same all the same.
-fn mutate(seed: u64, files: &mut case::Case) {
-    let mut random = crate::support::random::Random::new(seed ^ 0xABCD);
+fn run_case(oracle: &mut Oracle, version: Version, seed: u64) -> FuzzOutcome {
+    let mut files = case::generate_case(seed);
+    if env_number("LEEWARD_FUZZ_MUTATE").unwrap_or(0) != 0 {
+        mutate(seed, &mut files);
+    }
+
+    let folder = tempfile::tempdir().unwrap();
+    write_files(folder.path(), &files);
+    let theirs = oracle.build(&folder.path().join("over"));
+
+    let memory = Memory(files.iter().map(|(path, text)| (path.clone(), text.clone().into_bytes())).collect());
+    let (ours, _) = build_as(version, &memory, "over", &Options::default(), &Cache::new());
+    let ours = ours.map(|built| built.text);
+
+    let outcome = compare(&ours, &theirs);
+    if matches!(outcome, FuzzOutcome::Mismatch(_)) {
+        let (Ok(theirs) | Err(theirs)) = theirs;
+        save_mismatch(seed, &files, &ours.unwrap_or_else(|error| error.to_string()), &theirs);
+    }
+    outcome
+}
+
+fn compare(ours: &Result<String, BuildError>, theirs: &Result<String, String>) -> FuzzOutcome {
+    match (ours, theirs) {
+        (Err(BuildError::Limit { .. }), Ok(_)) => FuzzOutcome::Mismatch("valid input exceeds a limit"),
+        (Err(BuildError::Read(_)), _) => FuzzOutcome::Mismatch("a file cannot be read"),
+        (Err(BuildError::Unsupported { field, .. } | BuildError::Limit { limit: field, .. }), _) => {
+            FuzzOutcome::Unsupported(field.split(" at byte").next().unwrap_or_default().to_owned())
+        }
+        (Ok(ours), Ok(theirs)) if ours == theirs => FuzzOutcome::Identical,
+        (Err(_), Err(message)) => {
+            FuzzOutcome::BothFail(message.split(": ").last().unwrap_or_default().chars().take(60).collect())
+        }
+        (Ok(_), Ok(_)) => FuzzOutcome::Mismatch("the outputs differ"),
+        (Ok(_), Err(_)) => FuzzOutcome::Mismatch("only kustomize fails"),
+        (Err(_), Ok(_)) => FuzzOutcome::Mismatch("only the built-in builder fails"),
+    }
+}
+
+/// Deletes, replaces or inserts a few characters in one file.
+fn mutate(seed: u64, files: &mut case::CaseFiles) {
+    let mut random = Random::new(seed ^ 0xABCD);
     let names: Vec<String> = files.iter().filter(|(_, text)| !text.is_empty()).map(|(name, _)| name.clone()).collect();
     let chosen = names[random.below(names.len())].clone();
     let text = files.get_mut(&chosen).expect("the file is there");
-    let mut letters: Vec<char> = text.chars().collect();
-    let at = random.below(letters.len());
+    let mut characters: Vec<char> = text.chars().collect();
+    let index = random.below(characters.len());
     match random.below(3) {
-        0 => drop(letters.drain(at..(at + 1 + random.below(4)).min(letters.len()))),
-        1 => letters[at] = letters[random.below(letters.len())],
+        0 => drop(characters.drain(index..(index + 1 + random.below(4)).min(characters.len()))),
+        1 => characters[index] = characters[random.below(characters.len())],
         _ => {
             let piece = random.pick(&[
                 "  ", "\n", "\t", ":", "- ", "#", "[", "]", "{", "}", "\"", "'", "&a ", "*a", "|", ">", "? ", "!",
                 "!!str ", "%", "@", "`", ",", "\n---\n", "\n...\n", " \n", "\n\n", ": ", "null", "~", "<<: ", "\\",
                 "é",
             ]);
-            drop(letters.splice(at..at, piece.chars()));
+            drop(characters.splice(index..index, piece.chars()));
         }
     }
-    *text = letters.into_iter().collect();
+    *text = characters.into_iter().collect();
 }
 
-/// Writes the files of a case.
-fn write_files(root: &Path, files: &case::Case) {
+fn write_files(root: &Path, files: &case::CaseFiles) {
     for (path, text) in files {
         let file = root.join(path);
         std::fs::create_dir_all(file.parent().expect("a file has a folder")).expect("the folder can be made");
@@ -223,8 +150,7 @@ fn write_files(root: &Path, files: &case::Case) {
     }
 }
 
-/// Keeps a case that differs.
-fn keep(seed: u64, files: &case::Case, ours: &str, theirs: &str) {
+fn save_mismatch(seed: u64, files: &case::CaseFiles, ours: &str, theirs: &str) {
     let folder: PathBuf = Path::new(env!("CARGO_MANIFEST_DIR")).join("target/fuzz-misses").join(seed.to_string());
     write_files(&folder.join("input"), files);
     std::fs::write(folder.join("ours"), ours).expect("the result can be written");

@@ -1,23 +1,19 @@
-//! Random Kubernetes objects, as YAML text.
+//! Generates random Kubernetes objects as YAML text for the fuzzer.
 #![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
 
-use crate::fuzz::yaml::Writer;
+use crate::fuzz::yaml::YamlGenerator;
 use crate::support::random::Random;
 
-/// What is known of an object that was written.
+/// Identifies a generated object, so that patches and selectors can target it.
 #[derive(Clone)]
-pub(crate) struct Known {
-    /// Its `apiVersion`.
+pub(crate) struct GeneratedObject {
     pub(crate) api_version: &'static str,
-    /// Its kind.
     pub(crate) kind: &'static str,
-    /// Its name.
     pub(crate) name: String,
-    /// Its namespace.
     pub(crate) namespace: Option<&'static str>,
 }
 
-/// Kinds and versions.
+/// Pairs of `apiVersion` and `kind`. Repeated entries are picked more often.
 const KINDS: [(&str, &str); 24] = [
     ("apps/v1", "Deployment"),
     ("apps/v1", "Deployment"),
@@ -45,11 +41,11 @@ const KINDS: [(&str, &str); 24] = [
     ("apiextensions.k8s.io/v1", "CustomResourceDefinition"),
 ];
 
-/// Object names.
+/// The list is short, so that references between objects often match.
 pub(crate) const NAMES: [&str; 9] = ["app", "web", "db", "cfg", "x1", "default", "api", "a-b", "z.y"];
 
-/// Writes an object.
-pub(crate) fn object(random: &mut Random) -> (Known, String) {
+/// Returns the identity and the YAML text of a new object.
+pub(crate) fn generate_object(random: &mut Random) -> (GeneratedObject, String) {
     let (api_version, kind) = KINDS[random.below(KINDS.len())];
     let name = random.pick(&NAMES).to_owned();
     let namespace = match random.below(6) {
@@ -61,40 +57,39 @@ pub(crate) fn object(random: &mut Random) -> (Known, String) {
     if let Some(namespace) = namespace {
         out.push_str(&format!("  namespace: {namespace}\n"));
     }
-    out.push_str(&metadata(random));
+    out.push_str(&labels_and_annotations(random));
     out.push_str(&body(random, kind));
-    (Known { api_version, kind, name, namespace }, out)
+    (GeneratedObject { api_version, kind, name, namespace }, out)
 }
 
-/// Labels and annotations.
-fn metadata(random: &mut Random) -> String {
+fn labels_and_annotations(random: &mut Random) -> String {
     let mut out = String::new();
-    let mut writer = Writer { random, anchors: Vec::new() };
+    let mut yaml = YamlGenerator { random, anchors: Vec::new() };
     for field in ["labels", "annotations"] {
-        match writer.random.below(7) {
+        match yaml.random.below(7) {
             0 | 1 => {
                 out.push_str(&format!("  {field}:\n"));
                 for key in ["app", "tier", "example.com/z"] {
-                    if writer.random.one_in(2) {
-                        let value = if field == "labels" { "l1".to_owned() } else { writer.scalar() };
+                    if yaml.random.one_in(2) {
+                        let value = if field == "labels" { "l1".to_owned() } else { yaml.scalar() };
                         out.push_str(&format!("    {key}: {value}\n"));
                     }
                 }
                 out.push_str("    last: v\n");
             }
-            2 => out.push_str(&format!("  {field}: {}\n", writer.random.pick(&["{}", "null", "~", ""]))),
+            2 => out.push_str(&format!("  {field}: {}\n", yaml.random.pick(&["{}", "null", "~", ""]))),
             _ => {}
         }
     }
     out
 }
 
-/// A pod spec at an indentation.
+/// Returns a pod spec that is indented by `indent` spaces.
 pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
     let pad = " ".repeat(indent);
     let mut out = format!("{pad}containers:\n");
-    for at in 0..=random.below(3) {
-        let name = if random.one_in(12) { "c0".to_owned() } else { format!("c{at}") };
+    for index in 0..=random.below(3) {
+        let name = if random.one_in(12) { "c0".to_owned() } else { format!("c{index}") };
         let image =
             random.pick(&["nginx", "nginx:1.2", "reg.io:5000/a/b:v1", "redis@sha256:abc", "busybox:1@sha256:ff"]);
         out.push_str(&format!("{pad}- name: {name}\n{pad}  image: {image}\n"));
@@ -141,7 +136,7 @@ pub(crate) fn pod(random: &mut Random, indent: usize) -> String {
     out
 }
 
-/// Everything below `metadata`.
+/// Returns the fields that follow `metadata`, such as `spec` or `data`.
 fn body(random: &mut Random, kind: &str) -> String {
     let name = random.pick(&NAMES);
     match kind {
@@ -171,16 +166,16 @@ fn body(random: &mut Random, kind: &str) -> String {
         "CustomResourceDefinition" => "spec:\n  group: example.com\n  conversion: {webhook: {clientConfig: {service: {name: web, namespace: n}}}}\n".to_owned(),
         "Namespace" | "ServiceAccount" => String::new(),
         "ConfigMap" | "Secret" => {
-            let mut writer = Writer { random, anchors: Vec::new() };
+            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
             let mut out = "data:\n".to_owned();
-            for at in 0..=writer.random.below(4) {
-                out.push_str(&format!("  k{at}:{}", writer.value(2, 0)));
+            for index in 0..=yaml.random.below(4) {
+                out.push_str(&format!("  k{index}:{}", yaml.value(2, 0)));
             }
             out
         }
         _ => {
-            let mut writer = Writer { random, anchors: Vec::new() };
-            format!("spec:{}", writer.block_map(2, 4, false))
+            let mut yaml = YamlGenerator { random, anchors: Vec::new() };
+            format!("spec:{}", yaml.block_map(2, 4, false))
         }
     }
 }

@@ -1,9 +1,9 @@
-//! Random YAML text: odd scalars, all styles, flow and block, comments, anchors.
+//! Generates random YAML for the fuzzer, with ambiguous scalars, flow and block styles, comments and anchors.
 #![expect(clippy::format_push_string, reason = "text is built piece by piece, speed does not matter")]
 
 use crate::support::random::Random;
 
-/// Plain scalars that mean something somewhere.
+/// Unquoted scalars. Many are a boolean, number, date or null for some YAML parsers, and a string for others.
 const PLAIN: [&str; 66] = [
     "true",
     "True",
@@ -107,16 +107,15 @@ const TEXTS: [&str; 30] = [
     "{a: b}",
 ];
 
-/// Writes random values.
-pub(crate) struct Writer<'a> {
-    /// The source of choices.
+/// Generates the values of one YAML document. In its methods, `depth` limits further nesting.
+pub(crate) struct YamlGenerator<'a> {
     pub(crate) random: &'a mut Random,
     /// Names of anchors written so far in this document.
     pub(crate) anchors: Vec<String>,
 }
 
-impl Writer<'_> {
-    /// Returns the text of a value for a key at `indent`, from the character after the colon, line break included.
+impl YamlGenerator<'_> {
+    /// Returns everything after the colon of a key that is indented by `indent`, including the final line break.
     pub(crate) fn value(&mut self, indent: usize, depth: usize) -> String {
         let roll = self.random.below(20);
         match roll {
@@ -127,8 +126,8 @@ impl Writer<'_> {
             }
             5 if depth > 0 => format!(" {}\n", self.flow(depth - 1)),
             6 if !self.anchors.is_empty() => {
-                let at = self.random.below(self.anchors.len());
-                format!(" *{}\n", self.anchors[at])
+                let index = self.random.below(self.anchors.len());
+                format!(" *{}\n", self.anchors[index])
             }
             7 | 8 => self.block_scalar(indent + 2),
             9 => "\n".to_owned(),
@@ -177,8 +176,8 @@ impl Writer<'_> {
         out.push('\n');
         let mut used = Vec::new();
         if !self.anchors.is_empty() && self.random.one_in(6) {
-            let at = self.random.below(self.anchors.len());
-            out.push_str(&format!("{}<<: *{}\n", " ".repeat(indent), self.anchors[at]));
+            let index = self.random.below(self.anchors.len());
+            out.push_str(&format!("{}<<: *{}\n", " ".repeat(indent), self.anchors[index]));
         }
         for _ in 0..=self.random.below(4) {
             let key = self.key();
@@ -196,7 +195,6 @@ impl Writer<'_> {
         out
     }
 
-    /// A key.
     fn key(&mut self) -> String {
         match self.random.below(14) {
             0 => "\"123\"".to_owned(),
@@ -209,7 +207,6 @@ impl Writer<'_> {
         }
     }
 
-    /// A block sequence.
     fn block_list(&mut self, indent: usize, depth: usize) -> String {
         let mut out = "\n".to_owned();
         let pad = " ".repeat(indent);
@@ -230,14 +227,14 @@ impl Writer<'_> {
         if out == "\n" { " []\n".to_owned() } else { out }
     }
 
-    /// A flow collection.
+    /// Returns a mapping or sequence in flow style.
     pub(crate) fn flow(&mut self, depth: usize) -> String {
         let count = self.random.below(3);
         let is_map = self.random.one_in(2);
         let mut parts = Vec::new();
-        for at in 0..count {
+        for index in 0..count {
             let value = if depth > 0 && self.random.one_in(3) { self.flow(depth - 1) } else { self.flow_scalar() };
-            parts.push(if is_map { format!("f{at}: {value}") } else { value });
+            parts.push(if is_map { format!("f{index}: {value}") } else { value });
         }
         let (open, close) = if is_map { ('{', '}') } else { ('[', ']') };
         format!("{open}{}{close}", parts.join(", "))
@@ -255,7 +252,6 @@ impl Writer<'_> {
     }
 }
 
-/// A double-quoted scalar.
 pub(crate) fn double_quoted(text: &str) -> String {
     let escaped = text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n").replace('\t', "\\t");
     let escaped = escaped.replace('\r', "\\r").replace('\u{feff}', "\\uFEFF");

@@ -1,99 +1,108 @@
-//! One generated repository and what is asked of it: base, layers, roots, who deploys them, which clusters, which target.
+//! Generates a test case: a GitOps repository and a `leeward propose` command for it.
+//!
+//! The repository has a base with one or two clusters, sometimes a layer on top of it, and one to three roots.
+//! A root is a folder that Flux or Argo CD deploys.
 
 use std::collections::BTreeMap;
 
-use crate::properties::cluster::{Cluster, cluster};
-use crate::properties::dice::Dice;
-use crate::properties::late::{Late, Winner};
-use crate::properties::spelling::{Field, kustomization};
-use crate::support::repo::World;
+use crate::properties::cluster::{GeneratedCluster, generate_cluster};
+use crate::properties::root_patches::{FinalOverride, RootPatch};
+use crate::properties::yaml_style::{Field, render_kustomization};
+use crate::support::random::Random;
+use crate::support::repo::TestRepo;
 
-/// What a family of cases is about.
+/// Decides how hard it is for leeward to make its overlay take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Family {
-    /// Odd layouts that a component line suits.
-    Odd,
-    /// Patches of the root that override a component.
-    Late,
-    /// Something that runs after every patch.
-    Won,
+pub(crate) enum CaseKind {
+    /// Nothing overrides the overlay, so an entry in `components` is enough.
+    NoOverride,
+    /// A patch of the root overrides components, so leeward has to append to `patches`.
+    OverridingPatch,
+    /// A field of the root overrides every patch, so leeward has to refuse.
+    FinalOverride,
 }
 
-/// A repository and a command.
-pub(crate) struct Case {
-    /// Every file.
+pub(crate) struct GeneratedCase {
+    /// File contents by path.
     pub(crate) files: BTreeMap<String, Vec<u8>>,
-    /// The folder and the kustomization of each root.
-    pub(crate) roots: Vec<(String, String)>,
-    /// The command.
-    pub(crate) args: Vec<String>,
-    /// The one cluster that the command names, as root and built name; all where it says so.
-    pub(crate) named: Option<(String, String)>,
-    /// What wins, where something does.
-    pub(crate) winner: Option<Winner>,
-    /// Whether backups go to volumes.
+    pub(crate) roots: Vec<GeneratedRoot>,
+    /// The arguments of leeward.
+    args: Vec<String>,
+    /// The root whose first cluster is selected with `--cluster`, or `None` for `--all`.
+    pub(crate) selected: Option<GeneratedRoot>,
+    pub(crate) final_override: Option<FinalOverride>,
+    /// Whether the target stores backups on volumes instead of S3.
     pub(crate) is_buffer: bool,
 }
 
-/// Where backups can go.
-const TARGETS: &str = "version: 1\ntargets:\n  minio-b:\n    type: s3\n    endpoint: https://minio.b.example:9000\n    bucket: dr\n    \
+#[derive(Clone)]
+pub(crate) struct GeneratedRoot {
+    /// Empty for the top of the repository.
+    pub(crate) folder: String,
+    /// The path of the kustomization file.
+    pub(crate) kustomization: String,
+    /// The name of the first cluster after all prefixes and suffixes are applied.
+    pub(crate) cluster_name: String,
+}
+
+/// The content of `leeward.yaml`.
+const CONFIG: &str = "version: 1\ntargets:\n  minio-b:\n    type: s3\n    endpoint: https://minio.b.example:9000\n    bucket: dr\n    \
                        prefix: all/pxc\n    credentialsSecret: minio-b-keys\n  nas:\n    type: filesystem\n    storageClass: nfs\n    \
                        size: 6Gi\n    quota: 30Ti\n";
 
-/// A repository being made.
+/// A repository that has its base, and to which roots are being added.
 struct Draft {
-    /// Its files.
     files: BTreeMap<String, Vec<u8>>,
-    /// The clusters of the base.
-    clusters: Vec<Cluster>,
-    /// What the layer puts before names.
+    clusters: Vec<GeneratedCluster>,
+    /// The `namePrefix` of the layer, or empty.
     prefix: &'static str,
-    /// The folder that roots list.
-    below: &'static str,
-    /// Whether this repository says what deploys its roots; then it says so of each.
+    /// The folder that each root lists in `resources`: the layer if there is one, otherwise the base.
+    included_folder: &'static str,
+    /// Whether the repository has a Flux Kustomization or an Argo CD Application for each root.
     has_owners: bool,
 }
 
-/// Makes the case of a seed.
-pub(crate) fn case(seed: u64, family: Family) -> Case {
-    let mut dice = Dice::new(seed);
-    let mut draft = base(&mut dice);
-    let winner = (family == Family::Won).then(|| Winner::any(&mut dice));
-    let folders: Vec<&str> = match dice.roll(8) {
+pub(crate) fn generate_case(seed: u64, kind: CaseKind) -> GeneratedCase {
+    let mut random = Random::new(seed);
+    let mut draft = generate_base(&mut random);
+    let final_override = (kind == CaseKind::FinalOverride).then(|| random.pick(&FinalOverride::ALL));
+    let folders: Vec<&str> = match random.below(8) {
         0 => vec![""],
         1..=4 => vec!["clusters/prod-a/pxc"],
         5 | 6 => vec!["clusters/prod-a/pxc", "clusters/Prod_b"],
         _ => vec!["clusters/prod-a/pxc", "clusters/Prod_b", "c"],
     };
     let mut roots = Vec::new();
-    let mut names = Vec::new();
     for folder in &folders {
-        let late = match family {
-            Family::Late => Some(dice.pick(&Late::OVERRIDING)),
-            Family::Odd => dice.pick(&[None, None, Some(Late::Bystander), Some(Late::Remove)]),
-            Family::Won => dice.pick(&[None, Some(Late::Storage)]),
+        let patch = match kind {
+            CaseKind::OverridingPatch => Some(random.pick(&RootPatch::OVERRIDING)),
+            CaseKind::NoOverride => {
+                random.pick(&[None, None, Some(RootPatch::AddLabel), Some(RootPatch::RemoveSchedule)])
+            }
+            CaseKind::FinalOverride => random.pick(&[None, Some(RootPatch::SetStorage)]),
         };
-        let (kustomization, name) = root(&mut dice, &mut draft, folder, (late, winner));
-        roots.push(((*folder).to_owned(), kustomization));
-        names.push(name);
+        roots.push(add_root(&mut random, &mut draft, folder, patch, final_override));
     }
-    let is_one = (folders.len() == 1 && draft.clusters.len() == 1) || dice.one_in(2);
-    let the_one = is_one.then(|| (folders[0].to_owned(), names[0].clone()));
+
+    let selects_one = (folders.len() == 1 && draft.clusters.len() == 1) || random.one_in(2);
+    let selected = selects_one.then(|| roots[0].clone());
+
     let has_archive = draft.clusters.iter().all(|cluster| cluster.storages.contains(&"archive"));
     let targets: &[&str] =
         if has_archive && folders.len() == 1 { &["archive", "minio-b", "nas"] } else { &["minio-b", "minio-b", "nas"] };
-    let target = dice.pick(targets);
-    draft.files.insert("leeward.yaml".to_owned(), TARGETS.as_bytes().to_vec());
-    let args = args(&mut dice, the_one.as_ref(), target);
-    Case { files: draft.files, roots, args, named: the_one, winner, is_buffer: target == "nas" }
+    let target = random.pick(targets);
+    draft.files.insert("leeward.yaml".to_owned(), CONFIG.as_bytes().to_vec());
+    let args = propose_args(&mut random, selected.as_ref(), target);
+
+    GeneratedCase { files: draft.files, roots, args, selected, final_override, is_buffer: target == "nas" }
 }
 
-/// Makes the base, and at times a layer above it.
-fn base(dice: &mut Dice) -> Draft {
-    let namespace = dice.pick(&[None, None, Some("pxc")]);
-    let mut clusters = vec![cluster(dice, "cluster1", namespace)];
-    if dice.one_in(3) {
-        clusters.push(cluster(dice, "shop", namespace));
+/// Generates the base and, in half of the cases, a layer that includes it.
+fn generate_base(random: &mut Random) -> Draft {
+    let namespace = random.pick(&[None, None, Some("pxc")]);
+    let mut clusters = vec![generate_cluster(random, "cluster1", namespace)];
+    if random.one_in(3) {
+        clusters.push(generate_cluster(random, "shop", namespace));
     }
     let mut files = BTreeMap::new();
     let mut items = Vec::new();
@@ -101,69 +110,80 @@ fn base(dice: &mut Dice) -> Draft {
         files.insert(format!("base/pxc/{}.yaml", cluster.name), cluster.text.clone().into_bytes());
         items.push(vec![format!("{}.yaml", cluster.name)]);
     }
-    files.insert("base/pxc/kustomization.yaml".to_owned(), kustomization(dice, vec![Field::list("resources", items)]));
-    let has_owners = !dice.one_in(3);
-    if dice.one_in(2) {
-        return Draft { files, clusters, prefix: "", below: "base/pxc", has_owners };
+    files.insert(
+        "base/pxc/kustomization.yaml".to_owned(),
+        render_kustomization(random, vec![Field::list("resources", items)]),
+    );
+    let has_owners = !random.one_in(3);
+    if random.one_in(2) {
+        return Draft { files, clusters, prefix: "", included_folder: "base/pxc", has_owners };
     }
-    let prefix = dice.pick(&["", "eu-"]);
+    let prefix = random.pick(&["", "eu-"]);
     let mut fields = vec![Field::list("resources", vec![vec!["../../base/pxc".to_owned()]])];
-    fields.push(Field::list("patches", vec![Late::Bystander.item()]));
-    fields.extend((!prefix.is_empty()).then(|| Field::scalar("namePrefix", prefix)));
-    files.insert("layers/eu/kustomization.yaml".to_owned(), kustomization(dice, fields));
-    Draft { files, clusters, prefix, below: "layers/eu", has_owners }
+    fields.push(Field::list("patches", vec![RootPatch::AddLabel.item()]));
+    if !prefix.is_empty() {
+        fields.push(Field::scalar("namePrefix", prefix));
+    }
+    files.insert("layers/eu/kustomization.yaml".to_owned(), render_kustomization(random, fields));
+    Draft { files, clusters, prefix, included_folder: "layers/eu", has_owners }
 }
 
-/// Makes a root; returns its kustomization's path and the built name of its first cluster.
-fn root(
-    dice: &mut Dice,
+fn add_root(
+    random: &mut Random,
     draft: &mut Draft,
     folder: &str,
-    (late, winner): (Option<Late>, Option<Winner>),
-) -> (String, String) {
-    let at = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
-    let up = "../".repeat(folder.split('/').filter(|part| !part.is_empty()).count());
-    let mut resources = vec![vec![format!("{up}{}", draft.below)]];
+    patch: Option<RootPatch>,
+    final_override: Option<FinalOverride>,
+) -> GeneratedRoot {
+    let in_root = |name: &str| if folder.is_empty() { name.to_owned() } else { format!("{folder}/{name}") };
+    let to_top = "../".repeat(folder.split('/').filter(|part| !part.is_empty()).count());
+    let mut resources = vec![vec![format!("{to_top}{}", draft.included_folder)]];
     let mut fields = Vec::new();
-    let prefix = dice.pick(&["", "", "a-"]);
-    let suffix = dice.pick(&["", "", "-x1"]);
-    for (name, value) in [("namePrefix", prefix), ("nameSuffix", suffix), ("namespace", dice.pick(&["", "shop", "db"]))]
-    {
-        fields.extend((!value.is_empty()).then(|| Field::scalar(name, value)));
+    let prefix = random.pick(&["", "", "a-"]);
+    let suffix = random.pick(&["", "", "-x1"]);
+    let namespace = random.pick(&["", "shop", "db"]);
+    for (name, value) in [("namePrefix", prefix), ("nameSuffix", suffix), ("namespace", namespace)] {
+        if !value.is_empty() {
+            fields.push(Field::scalar(name, value));
+        }
     }
-    if dice.one_in(3) {
-        let map = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: notes\ndata:\n  a: \"1\"\n";
-        draft.files.insert(at("notes.yaml"), map.as_bytes().to_vec());
+    if random.one_in(3) {
+        let config_map = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: notes\ndata:\n  a: \"1\"\n";
+        draft.files.insert(in_root("notes.yaml"), config_map.as_bytes().to_vec());
         resources.push(vec!["notes.yaml".to_owned()]);
     }
-    if dice.one_in(3) {
-        let more = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nlabels:\n- pairs: {team: db}\n";
-        draft.files.insert(at("more/kustomization.yaml"), more.as_bytes().to_vec());
+    if random.one_in(3) {
+        let component = "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nlabels:\n- pairs: {team: db}\n";
+        draft.files.insert(in_root("more/kustomization.yaml"), component.as_bytes().to_vec());
         fields.push(Field::list("components", vec![vec!["more".to_owned()]]));
     }
-    fields.extend(late.map(|late| Field::list("patches", vec![late.item()])));
-    if let Some((field, file)) = winner.map(Winner::field) {
+    fields.extend(patch.map(|patch| Field::list("patches", vec![patch.item()])));
+    if let Some((field, file)) = final_override.map(FinalOverride::field) {
         fields.push(field);
         if let Some((name, text)) = file {
-            draft.files.insert(at(name), text.as_bytes().to_vec());
-            resources.extend((name == "settings.yaml").then(|| vec![name.to_owned()]));
+            draft.files.insert(in_root(name), text.as_bytes().to_vec());
+            if name == "settings.yaml" {
+                resources.push(vec![name.to_owned()]);
+            }
         }
     }
     fields.push(Field::list("resources", resources));
-    let path = at(dice.pick(&["kustomization.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"]));
-    draft.files.insert(path.clone(), kustomization(dice, fields));
+    let path =
+        in_root(random.pick(&["kustomization.yaml", "kustomization.yaml", "kustomization.yml", "Kustomization"]));
+    draft.files.insert(path.clone(), render_kustomization(random, fields));
     if draft.has_owners {
-        let (path, text) = owner(dice, folder);
+        let (path, text) = generate_owner(random, folder);
         draft.files.insert(path, text.into_bytes());
     }
-    (path, format!("{prefix}{}{}{suffix}", draft.prefix, draft.clusters[0].name))
+    let cluster_name = format!("{prefix}{}{}{suffix}", draft.prefix, draft.clusters[0].name);
+    GeneratedRoot { folder: folder.to_owned(), kustomization: path, cluster_name }
 }
 
-/// Returns what deploys a root: an object of Flux or of Argo CD.
-fn owner(dice: &mut Dice, folder: &str) -> (String, String) {
+/// Returns the path and text of a Flux Kustomization or an Argo CD Application that deploys `folder`.
+fn generate_owner(random: &mut Random, folder: &str) -> (String, String) {
     let name = folder.replace(['/', '_'], "-").to_lowercase();
-    let namespace = dice.pick(&["", "from-the-owner"]);
-    let text = if dice.one_in(2) {
+    let namespace = random.pick(&["", "from-the-owner"]);
+    let text = if random.one_in(2) {
         let target = if namespace.is_empty() { String::new() } else { format!("  targetNamespace: {namespace}\n") };
         format!(
             "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata:\n  name: f{name}\n  namespace: flux-system\n\
@@ -181,43 +201,47 @@ fn owner(dice: &mut Dice, folder: &str) -> (String, String) {
     (format!("owners/{}.yaml", if name.is_empty() { "top" } else { &name }), text)
 }
 
-/// Returns the command.
-fn args(dice: &mut Dice, named: Option<&(String, String)>, target: &str) -> Vec<String> {
+fn propose_args(random: &mut Random, selected: Option<&GeneratedRoot>, target: &str) -> Vec<String> {
     let mut args: Vec<String> = ["propose", "--storage", "minio-a", "--to", target].map(str::to_owned).to_vec();
-    match named {
-        Some((root, name)) => {
-            let root = if root.is_empty() { "." } else { root };
-            args.extend(["--cluster".to_owned(), format!("{root}:{name}")]);
+    match selected {
+        Some(root) => {
+            let folder = if root.folder.is_empty() { "." } else { &root.folder };
+            args.extend(["--cluster".to_owned(), format!("{folder}:{}", root.cluster_name)]);
         }
         None => args.push("--all".to_owned()),
     }
-    if dice.one_in(3) {
+    if random.one_in(3) {
         args.extend(["--reason", "disk full: \"/data\" # at 3:00"].map(str::to_owned));
     }
     args
 }
 
-impl Case {
-    /// Returns a repository with the files, committed.
-    pub(crate) fn world(&self) -> World {
-        let world = World::empty();
+impl GeneratedCase {
+    /// Creates a repository with the files in one commit.
+    pub(crate) fn create_repo(&self) -> TestRepo {
+        let repo = TestRepo::empty();
         for (path, bytes) in &self.files {
-            let path = world.repo().join(path);
+            let path = repo.repo().join(path);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, bytes).unwrap();
         }
-        world.commit("first");
-        world
+        repo.commit("first");
+        repo
     }
 
-    /// Returns the command's words.
-    pub(crate) fn words(&self) -> Vec<&str> {
+    pub(crate) fn args(&self) -> Vec<&str> {
         self.args.iter().map(String::as_str).collect()
     }
 
-    /// Returns the root that a file lies in, the deepest where they are nested.
-    pub(crate) fn root_of(&self, path: &str) -> Option<&(String, String)> {
-        let holds = |folder: &str| folder.is_empty() || path.starts_with(&format!("{folder}/"));
-        self.roots.iter().filter(|(folder, _)| holds(folder)).max_by_key(|(folder, _)| folder.len())
+    pub(crate) fn any_file_contains(&self, text: &str) -> bool {
+        self.files.values().any(|bytes| String::from_utf8_lossy(bytes).contains(text))
+    }
+
+    /// Returns the innermost root that contains `path`.
+    pub(crate) fn root_of(&self, path: &str) -> Option<&GeneratedRoot> {
+        self.roots
+            .iter()
+            .filter(|root| root.folder.is_empty() || path.starts_with(&format!("{}/", root.folder)))
+            .max_by_key(|root| root.folder.len())
     }
 }

@@ -1,10 +1,11 @@
-//! A generated cluster: storages on the place that fails and elsewhere, schedules with assorted crons, binlogs or none.
+//! Generates a `PerconaXtraDBCluster` manifest with random storages, schedules and point-in-time recovery settings.
+//!
+//! The first schedule always writes to `minio-a`, the storage that fails in the tests.
 
 use std::fmt::Write as _;
 
-use crate::properties::dice::Dice;
+use crate::support::random::Random;
 
-/// Crons as people write them.
 const CRONS: [&str; 8] = [
     "0 0 * * *",
     "0 0 * * 6",
@@ -15,51 +16,47 @@ const CRONS: [&str; 8] = [
     "CRON_TZ=Europe/Berlin 0 4 * * *",
     "@weekly",
 ];
-/// Names of schedules.
-const NAMES: [&str; 6] = ["daily", "weekly", "hourly-full", "sat", "m1", "before-release"];
+const SCHEDULE_NAMES: [&str; 6] = ["daily", "weekly", "hourly-full", "sat", "m1", "before-release"];
 
-/// What a cluster is made of.
-pub(crate) struct Cluster {
-    /// Its name in the base.
+pub(crate) struct GeneratedCluster {
+    /// `metadata.name`, before any kustomization changes it.
     pub(crate) name: String,
-    /// Its storages.
     pub(crate) storages: Vec<&'static str>,
-    /// The custom resource.
+    /// The manifest as YAML.
     pub(crate) text: String,
 }
 
-/// Makes a cluster.
-pub(crate) fn cluster(dice: &mut Dice, name: &str, namespace: Option<&'static str>) -> Cluster {
-    let others = ["minio-a-binlogs", "archive", "local", "azure"];
-    let mut storages: Vec<&'static str> = others.into_iter().filter(|_| dice.one_in(2)).collect();
+pub(crate) fn generate_cluster(random: &mut Random, name: &str, namespace: Option<&'static str>) -> GeneratedCluster {
+    let optional_storages = ["minio-a-binlogs", "archive", "local", "azure"];
+    let mut storages: Vec<&'static str> = optional_storages.into_iter().filter(|_| random.one_in(2)).collect();
     storages.push("minio-a");
-    dice.shuffle(&mut storages);
-    let version = dice.pick(&["1.17.0", "1.18.0", "1.19.0", "1.19.1", "1.20.0"]);
+    random.shuffle(&mut storages);
+    let version = random.pick(&["1.17.0", "1.18.0", "1.19.0", "1.19.1", "1.20.0"]);
     let mut text = format!(
         "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata:\n  name: {name}\n{}spec:\n  \
          crVersion: {version}\n  pxc:\n    size: 3\n    image: pxc:8.0\n  haproxy:\n    size: 2\n  backup:\n    \
          image: backup:8.0\n",
         namespace.map(|namespace| format!("  namespace: {namespace}\n")).unwrap_or_default()
     );
-    if dice.one_in(3) {
+    if random.one_in(3) {
         text.push_str("    allowParallel: false\n");
     }
     text.push_str("    storages:\n");
     for storage in &storages {
-        text.push_str(&entry(dice, storage, name));
+        text.push_str(&render_storage(random, storage, name));
     }
     text.push_str("    schedule:\n");
-    let n_schedules = 2 + dice.roll(5);
-    for name in &NAMES[..n_schedules] {
-        let storage = if *name == NAMES[0] { "minio-a" } else { dice.pick(&storages) };
-        text.push_str(&schedule(dice, name, storage));
+    let schedule_count = 2 + random.below(5);
+    for name in &SCHEDULE_NAMES[..schedule_count] {
+        let storage = if *name == SCHEDULE_NAMES[0] { "minio-a" } else { random.pick(&storages) };
+        text.push_str(&render_schedule(random, name, storage));
     }
-    text.push_str(&pitr(dice, &storages));
-    Cluster { name: name.to_owned(), storages, text }
+    text.push_str(&render_pitr(random, &storages));
+    GeneratedCluster { name: name.to_owned(), storages, text }
 }
 
 /// Returns an entry of `storages`.
-fn entry(dice: &mut Dice, storage: &str, cluster: &str) -> String {
+fn render_storage(random: &mut Random, storage: &str, cluster: &str) -> String {
     let mut text = format!("      {storage}:\n");
     match storage {
         "local" => text.push_str(
@@ -76,13 +73,13 @@ fn entry(dice: &mut Dice, storage: &str, cluster: &str) -> String {
             if storage == "archive" {
                 text.push_str("          region: eu-central-1\n");
             } else {
-                text.push_str(dice.pick(&["", "          region: us-east-1\n"]));
+                text.push_str(random.pick(&["", "          region: us-east-1\n"]));
                 text.push_str("          endpointUrl: https://minio.a.example:9000\n");
             }
-            text.push_str(dice.pick(&["", "", "        verifyTLS: false\n", "        verifyTLS: true\n"]));
+            text.push_str(random.pick(&["", "", "        verifyTLS: false\n", "        verifyTLS: true\n"]));
         }
     }
-    text.push_str(dice.pick(&[
+    text.push_str(random.pick(&[
         "",
         "",
         "        nodeSelector: {disk: ssd}\n",
@@ -94,9 +91,9 @@ fn entry(dice: &mut Dice, storage: &str, cluster: &str) -> String {
 }
 
 /// Returns an entry of `schedule`.
-fn schedule(dice: &mut Dice, name: &str, storage: &str) -> String {
-    let cron = dice.pick(&CRONS);
-    let retention = dice.pick(&[
+fn render_schedule(random: &mut Random, name: &str, storage: &str) -> String {
+    let cron = random.pick(&CRONS);
+    let retention = random.pick(&[
         "",
         "      keep: 5\n",
         "      retention:\n        type: count\n        count: 7\n        deleteFromStorage: true\n",
@@ -106,15 +103,15 @@ fn schedule(dice: &mut Dice, name: &str, storage: &str) -> String {
     format!("    - name: {name}\n      schedule: \"{cron}\"\n      storageName: {storage}\n{retention}")
 }
 
-/// Returns `pitr`, where there is one.
-fn pitr(dice: &mut Dice, storages: &[&'static str]) -> String {
+/// Returns the `pitr` block or, in a quarter of the cases, an empty string.
+fn render_pitr(random: &mut Random, storages: &[&'static str]) -> String {
     let on_s3: Vec<&str> = storages.iter().copied().filter(|storage| !matches!(*storage, "local" | "azure")).collect();
-    let storage = dice.pick(&on_s3);
-    let enabled = match dice.roll(4) {
+    let storage = random.pick(&on_s3);
+    let enabled = match random.below(4) {
         0 => return String::new(),
         1 => "false",
         _ => "true",
     };
-    let more = dice.pick(&["", "      timeBetweenUploads: 60\n      timeoutSeconds: 3600\n"]);
-    format!("    pitr:\n      enabled: {enabled}\n      storageName: {storage}\n{more}")
+    let timing = random.pick(&["", "      timeBetweenUploads: 60\n      timeoutSeconds: 3600\n"]);
+    format!("    pitr:\n      enabled: {enabled}\n      storageName: {storage}\n{timing}")
 }

@@ -1,234 +1,237 @@
-//! Laws 1, 2 and 3 over generated repositories. A case is accepted, with every proof made again here, or refused by name
-//! with nothing written; what is to be refused is known from how the case was made, so that refusing all would fail.
-
-use std::panic::{AssertUnwindSafe, catch_unwind};
+//! Runs `leeward propose` on generated repositories and checks three properties:
+//!
+//! - Repeatable: the same input gives the same commit.
+//! - Bounded: the commit changes only overlay folders and the lines that activate them.
+//! - Proven: the real kustomize builds the intended backup settings from it.
+//!
+//! leeward may refuse a case only for a reason that the generator put into it, and must then write nothing.
 
 use serde_json::Value;
 
-use crate::properties::builds::Checkout;
-use crate::properties::case::{Case, Family, case};
-use crate::properties::judge::{Claim, judge, writes_to_dead};
-use crate::properties::number;
-use crate::properties::proposal::{Proposal, Rung, branches, untouchable};
-use crate::properties::verdict::verdicts;
-use crate::support::repo::{NOW, Run, World, has_program};
+use crate::properties::case::{CaseKind, GeneratedCase, GeneratedRoot, generate_case};
+use crate::properties::expected_build::{ExpectedRecovery, assert_recovered, writes_to_failed_endpoint};
+use crate::properties::proposal::{ActivatedBy, ProposedCommit, leeward_branches, snapshot_user_state};
+use crate::properties::verdict::write_verdicts;
+use crate::properties::{case_count, for_each_seed, run_hint};
+use crate::reference_build::build_root;
+use crate::run_without_suggestion_check;
+use crate::support::repo::Run;
 
-/// The cases of a test unless the environment says otherwise.
-pub(crate) const CASES: u64 = 12;
+const TWO_DAYS_LATER: &str = "2026-11-24T10:00:00Z";
 
-/// Two days after every other run.
-const LATER: (&str, &str) = ("LEEWARD_NOW", "2026-11-24T10:00:00Z");
-
-/// What cases came to.
+/// The number of cases with each outcome.
 #[derive(Debug, Default)]
-struct Count {
-    /// Proposals with every proof.
+struct CaseCounts {
     accepted: u64,
-    /// Of these, those with an overlay activated by `components`.
-    component: u64,
-    /// Of these, those with an overlay activated by `patches`.
-    append: u64,
-    /// Stages `resume` that followed.
+    /// Accepted, with an overlay listed in `components`.
+    by_component: u64,
+    /// Accepted, with an overlay listed in `patches`.
+    by_patch: u64,
+    /// Accepted, and followed by the stage `resume`.
     resumed: u64,
-    /// Refusals by the name of what wins.
+    /// Refused because a field of the root would override the overlay.
+    overridden: u64,
+    /// Refused for one of the reasons in [`is_justified_refusal`].
     refused: u64,
-    /// Refusals by a guard that has a reason in the case.
-    guarded: u64,
 }
 
-/// Runs the cases of a family.
-fn run(test: &str, family: Family) -> Option<Count> {
-    if !has_program(test) {
-        return None;
-    }
-    let mut count = Count::default();
-    let seeds = match number("LEEWARD_LAWS_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..number("LEEWARD_LAWS_CASES").unwrap_or(CASES),
-    };
-    let mut failed = Vec::new();
-    for seed in seeds {
-        println!("{test}: LEEWARD_LAWS_SEED={seed}");
-        if catch_unwind(AssertUnwindSafe(|| one(&case(seed, family), &mut count))).is_err() {
-            failed.push(seed);
-        }
-    }
-    println!("{test}: {count:?}");
-    assert!(failed.is_empty(), "{test}: LEEWARD_LAWS_SEED={failed:?} failed, {count:?}");
-    Some(count)
+/// Checks cases of one kind. At least half must have the outcome that `expected` counts, so refusing everything fails.
+fn check_cases(kind: CaseKind, expected: impl Fn(&CaseCounts) -> u64) {
+    let mut counts = CaseCounts::default();
+    let total = for_each_seed(0..case_count(), |seed| check_case(&generate_case(seed, kind), &mut counts));
+
+    println!("{kind:?}: {counts:?}");
+    assert!(total == 1 || expected(&counts) * 2 >= total, "{counts:?}");
 }
 
-/// Runs one case.
-fn one(case: &Case, count: &mut Count) {
-    let world = case.world();
-    let base = world.git(&["rev-parse", "HEAD"]);
-    let before = (untouchable(&world), branches(&world));
-    let run = world.leeward(&case.words());
-    assert!(before.0 == untouchable(&world), "the work tree, the index or a ref of somebody else changed");
-    if run.code == 3 && is_guarded(case, &run) {
-        assert_eq!(before.1, branches(&world));
-        count.guarded += 1;
+fn check_case(case: &GeneratedCase, counts: &mut CaseCounts) {
+    let repo = case.create_repo();
+    let base = repo.git(&["rev-parse", "HEAD"]);
+    let before = snapshot_user_state(&repo);
+
+    let run = repo.leeward(&case.args());
+    assert!(before == snapshot_user_state(&repo), "the work tree, the index or a ref of the user changed");
+
+    if run.code == 3 && is_justified_refusal(case, &run) {
+        assert_eq!(leeward_branches(&repo), []);
+        counts.refused += 1;
         return;
     }
-    if case.winner.is_some() {
-        refused_by_name(case, &run);
-        assert_eq!(before.1, branches(&world));
-        count.refused += 1;
+    if case.final_override.is_some() {
+        assert_refusal_names_override(case, &run);
+        assert_eq!(leeward_branches(&repo), []);
+        counts.overridden += 1;
         return;
     }
-    assert_eq!(run.code, 0, "{:?}\n{}\n{}", case.args, run.stdout, run.stderr);
-    let [(branch, tip)] = branches(&world).try_into().unwrap();
+
+    assert_eq!(run.code, 0, "{:?}\n{}\n{}", case.args(), run.stdout, run.stderr);
+    let [(branch, tip)] = leeward_branches(&repo).try_into().unwrap();
     let (incident, _) = branch.strip_prefix("leeward/").unwrap().split_once('/').unwrap();
-    repeats(case, &world, (&base, &branch, &tip));
-    let rungs = holds(case, &Proposal { world: &world, base: &base, tip: &tip, incident }, false);
-    count.accepted += 1;
-    count.component += u64::from(rungs.contains(&Rung::Component));
-    count.append += u64::from(rungs.contains(&Rung::Append));
-    if run.stdout.contains("stage 1 of 2") || run.stdout.contains("1 of 2") {
-        resumes(case, &world, (&branch, incident));
-        count.resumed += 1;
+    let proposal = ProposedCommit { repo: &repo, base: &base, tip: &tip, incident };
+    assert_repeatable(case, &proposal, &branch);
+
+    let activations = check_commit(case, &proposal, false);
+    counts.accepted += 1;
+    counts.by_component += u64::from(activations.contains(&ActivatedBy::Component));
+    counts.by_patch += u64::from(activations.contains(&ActivatedBy::Patch));
+
+    if run.stdout.contains("1 of 2") {
+        check_resume(case, &proposal, &branch);
+        counts.resumed += 1;
     }
 }
 
-/// Returns whether a refusal names a fault that the case has: two backups would get one name in a buffer, the target
-/// already holds the binlogs, or a block scalar ends a kustomization without a line ending, which nothing can be put behind.
-fn is_guarded(case: &Case, run: &Run) -> bool {
-    let says = |fact: &str| run.stderr.contains(fact) && run.stderr.contains("hint: ");
-    let is_open = |(_, path): &(String, String)| {
-        let text = String::from_utf8_lossy(&case.files[path]);
-        !text.ends_with('\n')
-            && text.contains("patch: |")
-            && says("hint: end the last line of the file with a line break")
+/// Returns whether the error names a problem that the case can really have, and gives a hint.
+fn is_justified_refusal(case: &GeneratedCase, run: &Run) -> bool {
+    let reports = |message: &str| run.stderr.contains(message) && run.stderr.contains("hint: ");
+
+    // A line added after a block scalar without a final line break would change the value of that scalar.
+    let has_unterminated_scalar = |root: &GeneratedRoot| {
+        let text = String::from_utf8_lossy(&case.files[&root.kustomization]);
+        !text.ends_with('\n') && text.contains("patch: |")
     };
-    let has_binlogs_on_target = case.args.iter().any(|word| word == "archive")
-        && case
-            .files
-            .values()
-            .any(|bytes| String::from_utf8_lossy(bytes).contains("enabled: true\n      storageName: archive"));
 
-    (has_binlogs_on_target && says("is refused: place-shared: "))
-        || (case.is_buffer && says("is refused: backup-name-shared: "))
-        || (says("cannot add a line to `patches`") && case.roots.iter().any(is_open))
+    (has_binlogs_on_target(case) && reports("is refused: place-shared: "))
+        || (case.is_buffer && reports("is refused: backup-name-shared: "))
+        || (case.roots.iter().any(has_unterminated_scalar)
+            && reports("cannot add a line to `patches`")
+            && reports("hint: end the last line of the file with a line break"))
 }
 
-/// Checks that a refusal names what wins and where.
-fn refused_by_name(case: &Case, run: &Run) {
-    let winner = case.winner.unwrap().field_name();
-    assert_eq!(run.code, 3, "{:?}\n{}\n{}", case.args, run.stdout, run.stderr);
-    let names = |(_, kustomization): &(String, String)| run.stderr.contains(&format!("`{winner}` ({kustomization}"));
-    assert!(case.roots.iter().any(names), "{winner} is not named:\n{}", run.stderr);
+fn has_binlogs_on_target(case: &GeneratedCase) -> bool {
+    case.args().contains(&"archive") && case.any_file_contains("enabled: true\n      storageName: archive")
 }
 
-/// Law 1: another clone gives the same commit; neither another day nor an unrelated push gives another.
-fn repeats(case: &Case, world: &World, (base, branch, tip): (&str, &str, &str)) {
-    let twin = case.world();
-    assert_eq!(twin.git(&["rev-parse", "HEAD"]), base);
-    assert_eq!(twin.leeward(&case.words()).code, 0);
-    assert_eq!(branches(&twin), [(branch.to_owned(), tip.to_owned())]);
-    world.write("docs/unrelated.md", "Somebody else's.\n");
-    world.commit("unrelated");
-    let again = world.leeward_with(&case.words(), &[LATER]);
-    assert_eq!(again.code, 0, "{}", again.stderr);
-    assert!(again.stdout.contains(&format!("already proposed: {} on {branch}", &tip[..7])), "{}", again.stdout);
-    assert_eq!(branches(world), [(branch.to_owned(), tip.to_owned())]);
+/// Asserts that the error names the overriding field and its file.
+fn assert_refusal_names_override(case: &GeneratedCase, run: &Run) {
+    assert_eq!(run.code, 3, "{:?}\n{}\n{}", case.args(), run.stdout, run.stderr);
+
+    let field = case.final_override.unwrap().field_name();
+    let is_named = case.roots.iter().any(|root| run.stderr.contains(&format!("`{field}` ({}", root.kustomization)));
+    assert!(is_named, "{field} is not named:\n{}", run.stderr);
 }
 
-/// Laws 2 and 3: what the commit changes, in files and in builds; returns how overlays were activated.
-fn holds(case: &Case, proposal: &Proposal, is_resumed: bool) -> Vec<Rung> {
-    let paths = proposal.paths();
+/// Asserts that a second clone gives the same commit, and that a later run after an unrelated commit keeps it.
+fn assert_repeatable(case: &GeneratedCase, proposal: &ProposedCommit, branch: &str) {
+    let ProposedCommit { repo, base, tip, .. } = *proposal;
+    let expected_branches = [(branch.to_owned(), tip.to_owned())];
+
+    let clone = case.create_repo();
+    assert_eq!(clone.git(&["rev-parse", "HEAD"]), base);
+    assert_eq!(run_without_suggestion_check(&mut clone.leeward_command(&case.args())).code, 0);
+    assert_eq!(leeward_branches(&clone), expected_branches);
+
+    repo.write("docs/unrelated.md", "An unrelated change.\n");
+    repo.commit("unrelated");
+    let rerun = run_without_suggestion_check(repo.leeward_command(&case.args()).env("LEEWARD_NOW", TWO_DAYS_LATER));
+    assert_eq!(rerun.code, 0, "{}", rerun.stderr);
+    assert!(rerun.stdout.contains(&format!("already proposed: {} on {branch}", &tip[..7])), "{}", rerun.stdout);
+    assert_eq!(leeward_branches(repo), expected_branches);
+}
+
+/// Checks the changed files and the build of every root. Returns how each overlay was activated.
+fn check_commit(case: &GeneratedCase, proposal: &ProposedCommit, is_resumed: bool) -> Vec<ActivatedBy> {
+    let paths = proposal.changed_paths();
     for path in &paths {
-        let (folder, kustomization) = case.root_of(path).unwrap_or_else(|| panic!("`{path}` is in no root"));
-        let overlays = format!("{folder}/recovery/{}/", proposal.incident);
-        assert!(path == kustomization || path.starts_with(overlays.trim_start_matches('/')), "`{path}` is not ours");
+        let root = case.root_of(path).unwrap_or_else(|| panic!("`{path}` is in no root"));
+        let overlay_folder = format!("{}/recovery/{}/", root.folder, proposal.incident);
+        let is_in_overlay = path.starts_with(overlay_folder.trim_start_matches('/'));
+        assert!(is_in_overlay || *path == root.kustomization, "`{path}` must not change");
     }
-    let before = Checkout::of(proposal.world, proposal.base);
-    let after = Checkout::of(proposal.world, proposal.tip);
-    let claim = Claim { incident: proposal.incident, is_buffer: case.is_buffer, is_resumed };
-    let mut rungs = Vec::new();
-    for (folder, kustomization) in &case.roots {
-        let is_chosen = |cluster: &Value| match &case.named {
-            Some((root, name)) => root == folder && cluster["metadata"]["name"] == name.as_str(),
-            None => writes_to_dead(cluster),
+
+    let expected = ExpectedRecovery { incident: proposal.incident, is_buffer: case.is_buffer, is_resumed };
+    let mut activations = Vec::new();
+    for root in &case.roots {
+        let is_selected = |cluster: &Value| match &case.selected {
+            Some(selected) => selected.folder == root.folder && cluster["metadata"]["name"] == selected.cluster_name,
+            None => writes_to_failed_endpoint(cluster),
         };
-        let before = before.build(proposal.world, folder);
-        let after = after.build(proposal.world, folder);
-        judge(&claim, &before, &after, is_chosen);
-        if paths.contains(kustomization) {
-            rungs.extend(proposal.check_edit(folder, kustomization));
+        let before = build_root(proposal.repo, proposal.base, &root.folder);
+        let after = build_root(proposal.repo, proposal.tip, &root.folder);
+        assert_recovered(&expected, &before, &after, is_selected);
+
+        if paths.contains(&root.kustomization) {
+            activations.extend(proposal.check_edit(&root.folder, &root.kustomization));
         }
     }
-    rungs
+    activations
 }
 
-/// Types a command that the program hinted at.
-pub(crate) fn typed(world: &World, hint: &str) -> Run {
-    let script = hint.replacen("leeward", env!("CARGO_BIN_EXE_leeward"), 1);
-    let mut command = world.command("sh");
-    let output = command.args(["-c", &script]).current_dir(world.repo()).env("LEEWARD_NOW", NOW).output().unwrap();
-    let text = |bytes: Vec<u8>| String::from_utf8(bytes).unwrap();
-    Run { code: output.status.code().unwrap_or(-1), stdout: text(output.stdout), stderr: text(output.stderr) }
-}
+/// Merges the stage `protect`, proposes `resume`, and checks the result against the first commit.
+fn check_resume(case: &GeneratedCase, protect: &ProposedCommit, branch: &str) {
+    let ProposedCommit { repo, incident, .. } = *protect;
+    repo.git(&["merge", "-q", "--no-ff", "--no-edit", branch]);
 
-/// Merges stage `protect` and proposes `resume`, under the same laws.
-fn resumes(case: &Case, world: &World, (branch, incident): (&str, &str)) {
-    let first = world.git(&["rev-list", "--max-parents=0", "main"]);
-    world.git(&["merge", "-q", "--no-ff", "--no-edit", branch]);
-    let mut words = vec!["propose", "--stage", "resume", "--incident", incident];
-    let verdicts = verdicts(world, incident);
-    match &case.named {
-        Some(_) => {
-            let cluster = case.args.iter().find(|word| word.contains(':')).unwrap();
-            words.extend(["--confirmed-backup", "cron-full-1", "--cluster", cluster]);
-        }
-        None => words.extend(verdicts.iter().map(String::as_str).chain(["--all"])),
+    let mut args = vec!["propose", "--stage", "resume", "--incident", incident];
+    let verdict_flags;
+    if case.selected.is_some() {
+        let cluster = case.args().into_iter().find(|arg| arg.contains(':')).unwrap();
+        args.extend(["--confirmed-backup", "cron-full-1", "--cluster", cluster]);
+    } else {
+        verdict_flags = write_verdicts(repo, incident);
+        args.extend(verdict_flags.iter().map(String::as_str));
+        args.push("--all");
     }
-    let mut run = world.leeward(&words);
-    if run.code == 3 && run.stdout.contains("refused   stage-unknown") {
-        // A set with a cluster that has nothing to resume: the hint leaves it out.
+
+    let mut run = repo.leeward(&args);
+    if run.code == 3 && run.stdout.contains("stage-unknown") {
+        // One of the clusters has no binlog collection to resume. The hint selects the others.
         let hint = run.stderr.lines().find_map(|line| line.strip_prefix("hint: ")).unwrap();
-        run = typed(world, hint);
+        run = run_hint(repo, hint);
     }
-    assert_eq!(run.code, 0, "{words:?}\n{}\n{}", run.stdout, run.stderr);
-    let resumed = format!("leeward/{incident}/resume");
-    let (_, tip) = branches(world).into_iter().find(|(name, _)| *name == resumed).unwrap();
-    world.git(&["checkout", "-q", "--detach", &tip]);
-    world.git(&["rm", "-q", "docs/unrelated.md"]);
-    world.git(&["commit", "-q", "-m", "for the comparison with the very base"]);
-    holds(case, &Proposal { world, base: &first, tip: "HEAD", incident }, true);
+    assert_eq!(run.code, 0, "{args:?}\n{}\n{}", run.stdout, run.stderr);
+
+    // Remove the file that `assert_repeatable` added, so that only leeward's changes remain.
+    repo.git(&["checkout", "-q", "--detach", &format!("leeward/{incident}/resume")]);
+    repo.git(&["rm", "-q", "docs/unrelated.md"]);
+    repo.git(&["commit", "-q", "-m", "Remove the unrelated file"]);
+    check_commit(case, &ProposedCommit { tip: "HEAD", ..*protect }, true);
 }
 
-/// Runs a family and asserts that enough of it came to what it is for.
-fn at_least(test: &str, family: Family, of: impl Fn(&Count) -> u64) {
-    let Some(count) = run(test, family) else { return };
-    let cases = number("LEEWARD_LAWS_CASES").unwrap_or(CASES);
-    assert!(number("LEEWARD_LAWS_SEED").is_some() || of(&count) * 2 >= cases, "{count:?}");
+/// Checks the first generated case that has a combination too rare for a short run.
+fn check_rare_case(kind: CaseKind, is_wanted: impl Fn(&GeneratedCase) -> bool) -> CaseCounts {
+    let case = (0..10_000).map(|seed| generate_case(seed, kind)).find(is_wanted).unwrap();
+    let mut counts = CaseCounts::default();
+    check_case(&case, &mut counts);
+    counts
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-fn keeps_the_laws_over_odd_kustomizations() {
-    at_least("keeps_the_laws_over_odd_kustomizations", Family::Odd, |count| count.component);
+fn unusual_kustomizations_get_a_component() {
+    check_cases(CaseKind::NoOverride, |counts| counts.by_component);
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-fn keeps_the_laws_under_late_patches() {
-    at_least("keeps_the_laws_under_late_patches", Family::Late, |count| count.append);
+fn roots_with_overriding_patches_get_an_appended_patch() {
+    check_cases(CaseKind::OverridingPatch, |counts| counts.by_patch);
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-fn passes_the_seeds_that_long_runs_found() {
-    if !has_program("passes_the_seeds_that_long_runs_found") {
-        return;
-    }
-
-    // Two clusters under a Flux `targetNamespace`, and a target that holds the binlogs.
-    let mut count = Count::default();
-    one(&case(37, Family::Late), &mut count);
-    one(&case(47, Family::Odd), &mut count);
-
-    assert_eq!(count.accepted, 2);
+fn a_field_that_overrides_every_patch_is_refused_by_name() {
+    check_cases(CaseKind::FinalOverride, |counts| counts.overridden);
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-fn refuses_what_comes_after_every_patch_and_names_it() {
-    at_least("refuses_what_comes_after_every_patch_and_names_it", Family::Won, |count| count.refused);
+fn two_clusters_under_a_flux_target_namespace_are_recovered() {
+    let counts = check_rare_case(CaseKind::OverridingPatch, |case| {
+        case.selected.is_none()
+            && !case.is_buffer
+            && case.files.contains_key("base/pxc/shop.yaml")
+            && case.any_file_contains("targetNamespace")
+            && case.any_file_contains("enabled: true\n      storageName: minio-a")
+    });
+
+    assert_eq!((counts.accepted, counts.resumed), (1, 1));
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn a_target_that_already_stores_the_binlogs_is_accepted() {
+    let counts = check_rare_case(CaseKind::NoOverride, has_binlogs_on_target);
+
+    assert_eq!(counts.accepted, 1);
 }

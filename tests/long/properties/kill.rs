@@ -1,200 +1,195 @@
-//! Law 5: `propose` is killed at random instants, on a new branch and on one that has to move. What is left is sound, and
-//! the same command then gives the commit that a run in peace gives.
+//! Kills `leeward propose` at random moments, both while it creates a branch and while it updates one.
+//!
+//! The repository must stay valid, and running the command again must give the same commit as an uninterrupted run.
 
 use std::path::{Path, PathBuf};
 use std::process::{Child, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::properties::dice::Dice;
-use crate::properties::number;
-use crate::properties::proposal::{branches, untouchable};
-use crate::support::repo::{NOW, Run, World, copy};
+use crate::env_number;
+use crate::properties::proposal::{leeward_branches, snapshot_user_state};
+use crate::run_without_suggestion_check;
+use crate::support::random::Random;
+use crate::support::repo::{Run, TestRepo, copy};
 
-/// The runs that are killed unless the environment says otherwise; those that end before they can be killed come on top.
-const ROUNDS: u64 = 15;
-/// The command.
+/// The default number of killed runs. A run that finishes before the signal does not count.
+const DEFAULT_KILLS: u64 = 15;
 const PROPOSE: [&str; 7] = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
-/// The branch.
 const BRANCH: &str = "leeward/minio-a-1122/protect";
-/// How long a run may take.
-const DEADLINE: Duration = Duration::from_mins(1);
+const RUN_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// A repository to start from, and what a run in peace makes of it.
-struct Template {
-    /// The repository.
-    world: World,
-    /// The branch before, where there is one.
-    old: Option<String>,
-    /// The branch after.
-    new: String,
-    /// How long the run took.
-    took: Duration,
+/// A repository that each round copies, and the result of an uninterrupted run on it.
+struct Baseline {
+    repo: TestRepo,
+    /// The commit of the branch before the run, if the branch exists.
+    old_tip: Option<String>,
+    new_tip: String,
+    duration: Duration,
 }
 
-/// What rounds came to.
+/// The number of rounds with each outcome.
 #[derive(Debug, Default)]
-struct Count {
-    /// Killed before the end.
+struct KillCounts {
     killed: u64,
-    /// Of these, after the branch had moved.
+    /// Killed after the branch was updated.
     moved: u64,
-    /// Of these, with files written and the branch unmoved.
+    /// Killed after writing Git objects, but before the branch was updated.
     writing: u64,
-    /// Of these, holding the lock of the branch. If it has not moved, a person types the command that the next run names.
+    /// Killed while holding the lock file of the branch.
     locked: u64,
-    /// Ended before they could be killed.
-    ended: u64,
-    /// Came to the commit of a run in peace.
+    /// Finished before the signal arrived.
+    finished: u64,
+    /// The second run gave the commit of the baseline.
     converged: u64,
 }
 
-/// When a run is killed.
 #[derive(Debug, Clone, Copy)]
-enum Instance {
-    /// At a time.
-    At(Duration),
-    /// Some time after the first object appears.
-    Writing(Duration),
-    /// When the lock of the branch is seen.
-    Locking,
+enum KillPoint {
+    AfterStart(Duration),
+    /// Measured from the moment when the first new Git object appears.
+    AfterFirstWrite(Duration),
+    /// As soon as the lock file of the branch exists.
+    WhileLocked,
 }
 
-impl Template {
-    /// A repository without the branch.
-    fn fresh() -> Self {
-        Self::of(World::gitops())
+impl Baseline {
+    fn without_branch() -> Self {
+        Self::record(TestRepo::gitops())
     }
 
-    /// A repository whose branch has to take in a base that moved under our files.
-    fn moved() -> Self {
-        let world = World::gitops();
-        assert_eq!(world.leeward(&PROPOSE).code, 0);
-        world.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:", "# Ours since March.\nresources:");
-        world.commit("the base moves");
-        Self::of(world)
+    /// The branch exists, but `main` has since changed a file that the branch edits.
+    fn with_outdated_branch() -> Self {
+        let repo = TestRepo::gitops();
+        assert_eq!(repo.leeward(&PROPOSE).code, 0);
+        repo.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:", "# Ours since March.\nresources:");
+        repo.commit("the base moves");
+        Self::record(repo)
     }
 
-    /// Runs the command in peace on a copy.
-    fn of(world: World) -> Self {
-        let tip = |world: &World| branches(world).into_iter().map(|(_, id)| id).next();
-        let old = tip(&world);
-        let peace = clone(&world);
+    /// Runs the command to its end on a copy of `repo`.
+    fn record(repo: TestRepo) -> Self {
+        let tip = |repo: &TestRepo| leeward_branches(repo).into_iter().map(|(_, id)| id).next();
+        let old_tip = tip(&repo);
+        let scratch = copy_repo(&repo);
         let start = Instant::now();
-        assert_eq!(peace.leeward(&PROPOSE).code, 0);
-        let took = start.elapsed();
-        let new = tip(&peace).unwrap();
-        assert_ne!(old.as_ref(), Some(&new));
-        Self { world, old, new, took }
+        assert_eq!(run_without_suggestion_check(&mut scratch.leeward_command(&PROPOSE)).code, 0);
+        let duration = start.elapsed();
+        let new_tip = tip(&scratch).unwrap();
+        assert_ne!(old_tip.as_ref(), Some(&new_tip));
+        Self { repo, old_tip, new_tip, duration }
     }
 }
 
-/// Returns a copy of a repository.
-fn clone(world: &World) -> World {
-    let other = World::empty();
-    std::fs::remove_dir_all(other.repo()).unwrap();
-    copy(&world.repo(), &other.repo());
-    other
+fn copy_repo(repo: &TestRepo) -> TestRepo {
+    let duplicate = TestRepo::empty();
+    std::fs::remove_dir_all(duplicate.repo()).unwrap();
+    copy(&repo.repo(), &duplicate.repo());
+    duplicate
 }
 
-/// Runs one round.
-fn round(dice: &mut Dice, template: &Template, count: &mut Count) {
-    let world = clone(&template.world);
-    let before = untouchable(&world);
-    let objects = objects(&world);
-    let mut child = start(&world);
-    let instant = instant(dice, template);
-    let is_alive = reach(&mut child, instant, &world);
+fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCounts) {
+    let repo = copy_repo(&baseline.repo);
+    let before = snapshot_user_state(&repo);
+    let objects_before = count_objects(&repo);
+
+    let mut child = spawn_propose(&repo);
+    let kill_point = pick_kill_point(random, baseline);
+    let is_alive = wait_for_kill_point(&mut child, kill_point, &repo);
     if is_alive {
         child.kill().unwrap();
     }
-    let ended = child.wait().unwrap();
-    let is_killed = !ended.success();
-    let tip = branches(&world).into_iter().map(|(_, id)| id).next();
-    sound(&world, template, tip.as_ref());
-    assert!(before == untouchable(&world), "{instant:?}: the work tree, the index or a ref of somebody else changed");
-    let lock = world.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
-    let has_moved = tip.as_ref() == Some(&template.new);
-    count.ended += u64::from(!is_killed);
-    count.killed += u64::from(is_killed);
-    count.moved += u64::from(is_killed && has_moved);
-    count.writing += u64::from(is_killed && !has_moved && self::objects(&world) > objects);
+    let status = child.wait().unwrap();
+    let is_killed = !status.success();
+
+    let tip = leeward_branches(&repo).into_iter().map(|(_, id)| id).next();
+    assert_repository_valid(&repo, baseline, tip.as_ref());
+    assert!(
+        before == snapshot_user_state(&repo),
+        "{kill_point:?}: the work tree, the index or a ref of the user changed"
+    );
+
+    let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    let has_moved = tip.as_ref() == Some(&baseline.new_tip);
+    counts.finished += u64::from(!is_killed);
+    counts.killed += u64::from(is_killed);
+    counts.moved += u64::from(is_killed && has_moved);
+    counts.writing += u64::from(is_killed && !has_moved && count_objects(&repo) > objects_before);
     if lock.exists() {
-        count.locked += 1;
-        // libgit2 makes a new branch a link to its lock, then removes the lock. In between, nothing is left to write.
+        counts.locked += 1;
+        // libgit2 creates a branch as a hard link to the lock file, then removes the lock file. After a kill between
+        // these two steps, the next run has nothing to write and does not need the lock.
         if !has_moved {
-            unlocked(&world, &lock);
+            remove_lock_as_hinted(&repo, &lock);
         }
     }
-    let again = world.leeward(&PROPOSE);
-    assert_eq!(again.code, 0, "{instant:?}: {}", again.stderr);
-    assert_eq!(branches(&world), [(BRANCH.to_owned(), template.new.clone())]);
-    count.converged += 1;
+    let rerun = repo.leeward(&PROPOSE);
+    assert_eq!(rerun.code, 0, "{kill_point:?}: {}", rerun.stderr);
+    assert_eq!(leeward_branches(&repo), [(BRANCH.to_owned(), baseline.new_tip.clone())]);
+    counts.converged += 1;
 }
 
-/// Starts the command.
-fn start(world: &World) -> Child {
-    let mut command = world.command(env!("CARGO_BIN_EXE_leeward"));
-    command.current_dir(world.repo()).args(PROPOSE).env("LEEWARD_NOW", NOW);
+fn spawn_propose(repo: &TestRepo) -> Child {
+    let mut command = repo.leeward_command(&PROPOSE);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()
 }
 
-/// Chooses when to kill: anywhere in the run, while it writes, or while it holds the lock.
-fn instant(dice: &mut Dice, template: &Template) -> Instance {
-    match dice.roll(3) {
-        0 => Instance::At(template.took.mul_f64(f64::from(u32::try_from(dice.roll(1000)).unwrap()) / 1000.0)),
-        1 => Instance::Writing(Duration::from_micros(u64::try_from(dice.roll(12_000)).unwrap())),
-        _ => Instance::Locking,
+fn pick_kill_point(random: &mut Random, baseline: &Baseline) -> KillPoint {
+    match random.below(3) {
+        0 => KillPoint::AfterStart(
+            baseline.duration.mul_f64(f64::from(u32::try_from(random.below(1000)).unwrap()) / 1000.0),
+        ),
+        1 => KillPoint::AfterFirstWrite(Duration::from_micros(u64::try_from(random.below(12_000)).unwrap())),
+        _ => KillPoint::WhileLocked,
     }
 }
 
-/// Waits for the instant without giving it away by a sleep; returns whether the run still runs.
-fn reach(child: &mut Child, instant: Instance, world: &World) -> bool {
+/// Waits for the kill point, and returns false if the process exits first. It spins, because a sleep would miss the lock.
+fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo) -> bool {
     let start = Instant::now();
-    let lock = world.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
-    let before = objects(world);
-    let mut seen: Option<Instant> = None;
-    let mut turn = 0_u32;
-    while start.elapsed() < DEADLINE {
-        let is_reached = match instant {
-            Instance::At(time) => start.elapsed() >= time,
-            Instance::Writing(after) => {
-                seen = seen.or_else(|| (objects(world) > before).then(Instant::now));
-                seen.is_some_and(|seen| seen.elapsed() >= after)
+    let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    let before = count_objects(repo);
+    let mut first_write: Option<Instant> = None;
+    let mut polls = 0_u32;
+    while start.elapsed() < RUN_TIMEOUT {
+        let is_reached = match kill_point {
+            KillPoint::AfterStart(time) => start.elapsed() >= time,
+            KillPoint::AfterFirstWrite(delay) => {
+                first_write = first_write.or_else(|| (count_objects(repo) > before).then(Instant::now));
+                first_write.is_some_and(|first_write| first_write.elapsed() >= delay)
             }
-            Instance::Locking => lock.exists(),
+            KillPoint::WhileLocked => lock.exists(),
         };
         if is_reached {
             return true;
         }
-        turn += 1;
-        if turn.is_multiple_of(64) && child.try_wait().unwrap().is_some() {
+        polls += 1;
+        if polls.is_multiple_of(64) && child.try_wait().unwrap().is_some() {
             return false;
         }
     }
     panic!("the run does not end")
 }
 
-/// Returns how many objects and half-written ones there are.
-fn objects(world: &World) -> usize {
-    let folders = std::fs::read_dir(world.repo().join(".git/objects")).unwrap();
+/// Counts the files in the object database, including temporary ones.
+fn count_objects(repo: &TestRepo) -> usize {
+    let folders = std::fs::read_dir(repo.repo().join(".git/objects")).unwrap();
     let folders: Vec<PathBuf> = folders.map(|entry| entry.unwrap().path()).collect();
     folders.iter().map(|path| std::fs::read_dir(path).map_or(1, Iterator::count)).sum()
 }
 
-/// Checks what a killed run leaves: objects that are whole, the branch as it was or as it was to be, no lock but its own.
-fn sound(world: &World, template: &Template, tip: Option<&String>) {
-    let fsck =
-        world.command("git").current_dir(world.repo()).args(["fsck", "--strict", "--no-dangling"]).output().unwrap();
-    let said = [fsck.stdout, fsck.stderr].concat();
-    assert!(fsck.status.success() && said.is_empty(), "{}", String::from_utf8_lossy(&said));
-    assert!(tip == template.old.as_ref() || tip == Some(&template.new), "{tip:?}");
+/// Asserts that `git fsck` passes, that the branch is at its old or new commit, and that nothing else is locked.
+fn assert_repository_valid(repo: &TestRepo, baseline: &Baseline, tip: Option<&String>) {
+    let fsck = repo.try_git(&["fsck", "--strict", "--no-dangling"]);
+    let messages = [fsck.stdout, fsck.stderr].concat();
+    assert!(fsck.status.success() && messages.is_empty(), "{}", String::from_utf8_lossy(&messages));
+    assert!(tip == baseline.old_tip.as_ref() || tip == Some(&baseline.new_tip), "{tip:?}");
+
     let mut locks = Vec::new();
-    collect_locks(&world.repo().join(".git"), &mut locks);
-    let own = world.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
-    assert!(locks.iter().all(|lock| *lock == own), "{locks:?}");
+    collect_locks(&repo.repo().join(".git"), &mut locks);
+    let branch_lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    assert!(locks.iter().all(|lock| *lock == branch_lock), "{locks:?}");
 }
 
-/// Adds the locks below a folder.
 fn collect_locks(folder: &Path, locks: &mut Vec<PathBuf>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
@@ -206,28 +201,29 @@ fn collect_locks(folder: &Path, locks: &mut Vec<PathBuf>) {
     }
 }
 
-/// Checks that the next run names the lock, and types the command that it hints at.
-fn unlocked(world: &World, lock: &Path) {
-    let Run { code, stderr, .. } = world.leeward(&PROPOSE);
+/// Checks that the next run reports the stale lock file, and runs the `rm` command from its hint.
+fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
+    let Run { code, stderr, .. } = repo.leeward(&PROPOSE);
     assert_eq!(code, 4, "{stderr}");
     assert!(stderr.contains(&format!("is locked by `{}`", lock.canonicalize().unwrap().display())), "{stderr}");
+
     let hint = stderr.lines().find_map(|line| line.strip_prefix("hint: ")).unwrap();
     assert!(hint.starts_with("rm "), "{hint}");
-    let typed = world.command("sh").args(["-c", hint]).current_dir(world.repo()).status().unwrap();
-    assert!(typed.success() && !lock.exists(), "{hint}");
+    let status = repo.command("sh").args(["-c", hint]).current_dir(repo.repo()).status().unwrap();
+    assert!(status.success() && !lock.exists(), "{hint}");
 }
 
 #[test]
 fn a_killed_run_leaves_nothing_behind_and_the_next_one_converges() {
-    let rounds = number("LEEWARD_LAWS_KILLS").unwrap_or(ROUNDS);
-    let templates = [Template::fresh(), Template::moved()];
-    let mut dice = Dice::new(number("LEEWARD_LAWS_SEED").unwrap_or(5));
-    let mut count = Count::default();
-    while count.killed < rounds {
-        println!("{count:?}");
-        round(&mut dice, &templates[usize::try_from(count.converged % 2).unwrap()], &mut count);
-        assert!(count.ended <= 2 * rounds, "too few runs can be killed: {count:?}");
+    let rounds = env_number("LEEWARD_LAWS_KILLS").unwrap_or(DEFAULT_KILLS);
+    let baselines = [Baseline::without_branch(), Baseline::with_outdated_branch()];
+    let mut random = Random::new(env_number("LEEWARD_LAWS_SEED").unwrap_or(5));
+    let mut counts = KillCounts::default();
+    while counts.killed < rounds {
+        println!("{counts:?}");
+        kill_and_rerun(&mut random, &baselines[usize::try_from(counts.converged % 2).unwrap()], &mut counts);
+        assert!(counts.finished <= 2 * rounds, "too few runs can be killed: {counts:?}");
     }
-    println!("{rounds} rounds: {count:?}");
-    assert_eq!(count.converged, count.killed + count.ended);
+    println!("{rounds} rounds: {counts:?}");
+    assert_eq!(counts.converged, counts.killed + counts.finished);
 }

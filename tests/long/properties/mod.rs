@@ -1,31 +1,62 @@
-//! The laws of docs/architecture.md over generated repositories, over runs that die at any instant, and over incidents that follow
-//! each other. Runs the built program and judges what it committed by builds of its own. Needs a program that builds.
+//! Tests the properties in docs/architecture.md with generated repositories, killed processes and consecutive incidents.
 //!
-//! More of the same, with the built program of a release for speed:
-//! `LEEWARD_LAWS_CASES=200 cargo test --release --test long laws::generated -- --nocapture` (cases a test, default 12),
-//! `LEEWARD_LAWS_SEED=17` (that case alone), `LEEWARD_LAWS_STATES=48` for `laws::states`, `LEEWARD_LAWS_KILLS=200 cargo test --release --test long laws::kill -- --nocapture`.
+//! The tests run the leeward binary and check its commits with the real kustomize.
+//!
+//! | Variable | Effect |
+//! | --- | --- |
+//! | `LEEWARD_LAWS_CASES` | repositories per test in `generated`, `plain` and `shared_roots` |
+//! | `LEEWARD_LAWS_KILLS` | killed runs in `kill` |
+//! | `LEEWARD_LAWS_STATES` | recoveries in `states` |
+//! | `LEEWARD_LAWS_SEED` | run only this seed, to reproduce a failure |
+//!
+//! Example: `LEEWARD_LAWS_CASES=200 cargo test --release --test long properties::generated -- --nocapture`.
 
-#![expect(clippy::print_stdout, reason = "a test names the seed it is at, what it counted")]
+#![expect(clippy::print_stdout, reason = "the tests print their seeds and totals")]
 
-mod builds;
 mod case;
 mod cluster;
-mod dice;
+mod expected_build;
 mod generated;
-mod judge;
 mod kill;
-mod late;
 mod plain;
-mod played;
 mod proposal;
-mod shared;
-mod spelling;
+mod root_patches;
+mod shared_roots;
+mod simulation;
 mod stages;
 mod states;
 mod verdict;
+mod yaml_style;
 
-/// Returns the number in an environment variable.
-fn number(name: &str) -> Option<u64> {
-    let text = crate::support::repo::variable(name)?.into_string().unwrap();
-    Some(text.parse().unwrap_or_else(|_| panic!("{name}={text} is not a number")))
+use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+use crate::env_number;
+use crate::support::repo::{Run, TestRepo};
+
+/// Returns the number of repositories that each test generates.
+fn case_count() -> u64 {
+    env_number("LEEWARD_LAWS_CASES").unwrap_or(12)
+}
+
+/// Runs `test` with each seed, or only with `LEEWARD_LAWS_SEED`, and returns the number of runs.
+///
+/// A failure does not stop the loop, so that a long run reports all failing seeds.
+fn for_each_seed(seeds: Range<u64>, mut test: impl FnMut(u64)) -> u64 {
+    let seeds = env_number("LEEWARD_LAWS_SEED").map_or(seeds, |seed| seed..seed + 1);
+    let mut failed = Vec::new();
+    for seed in seeds.clone() {
+        println!("LEEWARD_LAWS_SEED={seed}");
+        if catch_unwind(AssertUnwindSafe(|| test(seed))).is_err() {
+            failed.push(seed);
+        }
+    }
+
+    assert!(failed.is_empty(), "LEEWARD_LAWS_SEED={failed:?} failed");
+    seeds.end - seeds.start
+}
+
+/// Runs a `leeward ...` line from a hint in a shell.
+fn run_hint(repo: &TestRepo, hint: &str) -> Run {
+    Run::of(&mut repo.shell_command(hint))
 }

@@ -1,113 +1,106 @@
-//! What a proposal may change in the files, by the bytes of both commits: folders of overlays, and lines put into a
-//! kustomization, which come out again without a trace (law 2). And what a run may change in the repository.
+//! Checks that leeward leaves the user's files and refs alone.
+//!
+//! A proposal may only insert lines into a kustomization, and removing them must restore the file byte for byte.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use leeward::render::edit::take_back;
 
-use crate::support::repo::World;
+use crate::support::repo::TestRepo;
 
-/// A commit of leeward and where it started.
-pub(crate) struct Proposal<'a> {
-    /// The repository.
-    pub(crate) world: &'a World,
-    /// The commit it started from.
+/// A commit that `leeward propose` created.
+pub(crate) struct ProposedCommit<'a> {
+    pub(crate) repo: &'a TestRepo,
+    /// The commit before the incident.
     pub(crate) base: &'a str,
-    /// The commit.
     pub(crate) tip: &'a str,
-    /// The incident.
     pub(crate) incident: &'a str,
 }
 
-/// How an overlay was activated.
+/// The kind of kustomization entry that makes an overlay take effect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Rung {
-    /// By a line of `components`.
+pub(crate) enum ActivatedBy {
     Component,
-    /// By an item of `patches`.
-    Append,
+    Patch,
 }
 
-impl Proposal<'_> {
-    /// Returns the changed paths.
-    pub(crate) fn paths(&self) -> Vec<String> {
-        let paths = self.world.git(&["diff", "--name-only", "--no-renames", self.base, self.tip]);
+impl ProposedCommit<'_> {
+    pub(crate) fn changed_paths(&self) -> Vec<String> {
+        let paths = self.repo.git(&["diff", "--name-only", "--no-renames", self.base, self.tip]);
         paths.lines().map(str::to_owned).collect()
     }
 
-    /// Checks the edit of a root's kustomization and returns how the overlays there were activated.
-    pub(crate) fn check_edit(&self, root: &str, kustomization: &str) -> Vec<Rung> {
-        let before = self.bytes(self.base, kustomization);
-        let after = self.bytes(self.tip, kustomization);
+    /// Checks that the edit of a root's kustomization is reversible. Returns how each overlay was activated.
+    pub(crate) fn check_edit(&self, root: &str, kustomization: &str) -> Vec<ActivatedBy> {
+        let before = self.read_file(self.base, kustomization);
+        let after = self.read_file(self.tip, kustomization);
         assert!(is_subsequence(&before, &after), "{kustomization}: bytes of the user are gone");
+
         let folder = if root.is_empty() { "recovery/".to_owned() } else { format!("{root}/recovery/") };
-        let files = self.world.git(&["ls-tree", "-r", "--name-only", self.tip, "--", &folder]);
-        let ours = files.lines().filter_map(|path| path.strip_suffix("/incident.yaml"));
-        let ours = ours.filter(|folder| {
+        let files = self.repo.git(&["ls-tree", "-r", "--name-only", self.tip, "--", &folder]);
+        let overlays = files.lines().filter_map(|path| path.strip_suffix("/incident.yaml"));
+        let overlays = overlays.filter(|folder| {
             folder.contains(&format!("/recovery/{}", self.incident))
                 || folder.starts_with(&format!("recovery/{}", self.incident))
         });
-        let items: Vec<&str> = ours.map(|folder| folder.strip_prefix(root).unwrap().trim_start_matches('/')).collect();
+        let items: Vec<&str> =
+            overlays.map(|folder| folder.strip_prefix(root).unwrap().trim_start_matches('/')).collect();
         assert!(!items.is_empty(), "no overlay in `{root}`:\n{files}");
-        let (forth, _) = taken_back(&after, items.iter());
-        let (back, rungs) = taken_back(&after, items.iter().rev());
-        for taken in [forth, back] {
+
+        // The order of removal must not matter.
+        let (forwards, _) = remove_overlays(&after, items.iter());
+        let (backwards, activations) = remove_overlays(&after, items.iter().rev());
+        for restored in [forwards, backwards] {
             assert_eq!(
-                String::from_utf8_lossy(&taken),
+                String::from_utf8_lossy(&restored),
                 String::from_utf8_lossy(&before),
-                "{kustomization}: taken back"
+                "{kustomization} was not restored"
             );
-            assert!(taken == before);
+            assert!(restored == before);
         }
-        rungs
+        activations
     }
 
-    /// Returns a file of a revision.
-    fn bytes(&self, revision: &str, path: &str) -> Vec<u8> {
+    /// Reads a file of a revision without changing its line endings.
+    fn read_file(&self, revision: &str, path: &str) -> Vec<u8> {
         let object = format!("{revision}:{path}");
-        self.world
-            .command("git")
-            .current_dir(self.world.repo())
-            .args(["cat-file", "blob", &object])
-            .output()
-            .unwrap()
-            .stdout
+        self.repo.try_git(&["cat-file", "blob", &object]).stdout
     }
 }
 
-/// Takes overlays out of a kustomization.
-fn taken_back<'a>(file: &[u8], items: impl Iterator<Item = &'a &'a str>) -> (Vec<u8>, Vec<Rung>) {
+/// Removes the entries of overlays from a kustomization. Returns the remaining file and the kind of each entry.
+fn remove_overlays<'a>(file: &[u8], items: impl Iterator<Item = &'a &'a str>) -> (Vec<u8>, Vec<ActivatedBy>) {
     let mut file = file.to_vec();
-    let mut rungs = Vec::new();
+    let mut activations = Vec::new();
     for item in items {
-        let (taken, rung) = match take_back(&file, item).unwrap() {
-            Some(taken) => (taken, Rung::Component),
-            None => (take_back(&file, &format!("{item}/backup-patch.yaml")).unwrap().unwrap(), Rung::Append),
+        let (restored, activation) = match take_back(&file, item).unwrap() {
+            Some(restored) => (restored, ActivatedBy::Component),
+            None => (take_back(&file, &format!("{item}/backup-patch.yaml")).unwrap().unwrap(), ActivatedBy::Patch),
         };
-        file = taken;
-        rungs.push(rung);
+        file = restored;
+        activations.push(activation);
     }
-    (file, rungs)
+    (file, activations)
 }
 
-/// Returns whether `short` is what is left of `long` without some bytes.
+/// Returns whether `long` can be made from `short` by inserting bytes.
 fn is_subsequence(short: &[u8], long: &[u8]) -> bool {
     let mut rest = long.iter();
     short.iter().all(|byte| rest.any(|other| other == byte))
 }
 
-/// Returns everything of a repository but its objects, the branches of leeward, and their logs.
-pub(crate) fn untouchable(world: &World) -> BTreeMap<PathBuf, Vec<u8>> {
-    let mut files = world.snapshot();
-    let git = world.repo().join(".git");
-    let ours = [git.join("refs/heads/leeward"), git.join("logs/refs/heads/leeward")];
-    files.retain(|path, _| !ours.iter().any(|folder| path.starts_with(folder)));
+/// Returns every file that leeward must not change: all except Git objects, its own branches and their reflogs.
+pub(crate) fn snapshot_user_state(repo: &TestRepo) -> BTreeMap<PathBuf, Vec<u8>> {
+    let mut files = repo.snapshot();
+    let git = repo.repo().join(".git");
+    let leeward_refs = [git.join("refs/heads/leeward"), git.join("logs/refs/heads/leeward")];
+    files.retain(|path, _| !leeward_refs.iter().any(|folder| path.starts_with(folder)));
     files
 }
 
-/// Returns the branches of leeward with their commits.
-pub(crate) fn branches(world: &World) -> Vec<(String, String)> {
-    let text = world.git(&["for-each-ref", "--format=%(refname:short) %(objectname)", "refs/heads/leeward"]);
+/// Returns the name and commit id of each branch under `leeward/`.
+pub(crate) fn leeward_branches(repo: &TestRepo) -> Vec<(String, String)> {
+    let text = repo.git(&["for-each-ref", "--format=%(refname:short) %(objectname)", "refs/heads/leeward"]);
     text.lines().filter_map(|line| line.split_once(' ')).map(|(name, id)| (name.to_owned(), id.to_owned())).collect()
 }

@@ -1,244 +1,279 @@
-//! From every state that outages and half-merged proposals leave, what leeward prints leads home. The user of this test types
-//! only printed commands, merges what is proposed, and fills in words in capitals.
+//! Tests that leeward's suggestions close every incident, whichever state the repository starts in.
+//!
+//! A simulated user runs only the commands that leeward prints, fills in their placeholders, and merges every proposal.
+//! In the end no overlay may remain, and the backup settings must be the permanent ones again.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 
 use serde_json::Value;
 
-use crate::properties::builds::Checkout;
-use crate::properties::dice::Dice;
-use crate::properties::number;
-use crate::properties::played::Played;
-use crate::support::repo::{Run, World, has_program};
+use crate::env_number;
+use crate::properties::for_each_seed;
+use crate::properties::simulation::Simulation;
+use crate::reference_build::build_root;
+use crate::support::random::Random;
+use crate::support::repo::{Run, TestRepo};
 use crate::support::suggestions::{amended, words};
 
-/// The states of a run unless the environment says otherwise.
-const STATES: u64 = 4;
-/// How many lines the way home may take.
-const LINES: usize = 60;
-/// The root of the cluster.
+/// The number of different [`StartState`]s.
+const ALL_STATES: u64 = 36;
+/// The number of seeds that cover every pair of values of any two fields of [`StartState`].
+const PAIRWISE_STATES: u64 = 9;
+/// A user who needs more commands than this is going in circles.
+const MAX_COMMANDS: usize = 60;
 const ROOT: &str = "clusters/prod-a/pxc";
-/// What is done first: its flags, and the storage that backups go to then, with its endpoint.
-const FIRST: [(&str, &str, &str); 3] = [
-    ("--to nas", "nas", ""),
-    ("--to minio-b", "minio-b-daily", "https://minio.b.example:9000"),
-    ("--action rotate --credentials-secret new-keys", "minio-a", "https://minio.a.example:9000"),
+const ORIGINAL_ENDPOINT: &str = "https://minio.a.example:9000";
+
+/// The response to the first outage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct FirstRecovery {
+    flags: &'static str,
+    /// The storage that receives the backups afterwards.
+    storage: &'static str,
+    /// The endpoint of that storage, or empty for volumes.
+    endpoint: &'static str,
+}
+
+const FIRST_RECOVERIES: [FirstRecovery; 3] = [
+    FirstRecovery { flags: "--to nas", storage: "nas", endpoint: "" },
+    FirstRecovery { flags: "--to minio-b", storage: "minio-b-daily", endpoint: "https://minio.b.example:9000" },
+    FirstRecovery {
+        flags: "--action rotate --credentials-secret new-keys",
+        storage: "minio-a",
+        endpoint: ORIGINAL_ENDPOINT,
+    },
 ];
 
-/// How far a second outage is.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Second {
+/// The progress of a failover to `minio-c`, after the storage of the first recovery has failed too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+enum SecondOutage {
     None,
     Proposed,
-    /// The backups stay where it brought them, and its overlay is gone.
+    /// Cleanup has removed the overlay and made `minio-c` permanent.
     CleanedUp,
 }
 
-/// A state to start from.
-#[derive(Debug, Clone, Copy)]
-struct State {
-    first: usize,
-    second: Second,
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+struct StartState {
+    first: FirstRecovery,
+    second: SecondOutage,
+    /// Whether the first recovery was merged or only proposed.
     is_merged: bool,
     has_pitr: bool,
 }
 
-/// How many states there are.
-const ALL: usize = 36;
+impl StartState {
+    fn from_seed(seed: u64) -> Self {
+        let index = usize::try_from(seed % ALL_STATES).unwrap();
+        let first = index % 3;
+        let second = index / 3 % 3;
 
-impl State {
-    /// Returns one of all.
-    fn of(number: usize) -> Self {
-        let second = [Second::None, Second::Proposed, Second::CleanedUp][number / 3 % 3];
-        Self { first: number % 3, second, is_merged: number / 9 % 2 == 1, has_pitr: number / 18 == 1 }
+        // Each block of nine seeds has every combination of `first` and `second`. The two sums vary the flags within a
+        // block, and each of the four blocks inverts a different subset of the flags.
+        let block = index / 9;
+        Self {
+            first: FIRST_RECOVERIES[first],
+            second: [SecondOutage::None, SecondOutage::Proposed, SecondOutage::CleanedUp][second],
+            is_merged: (first + second).is_multiple_of(3) ^ matches!(block, 0 | 1),
+            has_pitr: (first + 2 * second).is_multiple_of(3) ^ matches!(block, 0 | 2),
+        }
     }
 }
 
-/// A user with the repository, and what every storage and schedule was so far.
-struct User {
-    played: Played,
-    /// The backup block before everything.
-    before: Value,
-    places: BTreeMap<String, Value>,
-    homes: BTreeMap<String, Value>,
-    log: Vec<String>,
+struct SimulatedUser {
+    simulation: Simulation,
+    /// The `spec.backup` that must be in effect once all incidents are closed.
+    permanent_spec: Value,
+    /// The first definition seen for each storage name.
+    seen_storages: BTreeMap<String, Value>,
+    /// The first `storageName` seen for each schedule name.
+    seen_schedules: BTreeMap<String, Value>,
 }
 
-impl User {
-    /// Returns a user whose repository is in a state.
-    fn at(state: State) -> Self {
-        let world = World::gitops();
-        let third = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
-        world.replace("leeward.yaml", "\n  nas:", &format!("{third}  nas:"));
+impl SimulatedUser {
+    /// Creates a repository and brings it into `state`.
+    fn new(state: StartState) -> Self {
+        let repo = TestRepo::gitops();
+        let third_target = "\n  minio-c:\n    type: s3\n    endpoint: https://minio.c.example:9000\n    bucket: third\n    region: us-east-1\n    credentialsSecret: minio-c-keys\n";
+        repo.replace("leeward.yaml", "\n  nas:", &format!("{third_target}  nas:"));
         if !state.has_pitr {
-            world.replace("base/pxc/cluster.yaml", "pitr:\n      enabled: true", "pitr:\n      enabled: false");
+            repo.replace("base/pxc/cluster.yaml", "pitr:\n      enabled: true", "pitr:\n      enabled: false");
         }
-        world.commit("a third place");
-        let played = Played::start(world);
-        let places = BTreeMap::new();
-        let homes = BTreeMap::new();
-        let mut user = Self { played, before: Value::Null, places, homes, log: Vec::new() };
-        user.before = user.look();
-        let (flags, home, endpoint) = FIRST[state.first];
+        repo.commit("Add a third target");
+
+        let mut user = Self {
+            simulation: Simulation::start(repo),
+            permanent_spec: Value::Null,
+            seen_storages: BTreeMap::new(),
+            seen_schedules: BTreeMap::new(),
+        };
+        user.permanent_spec = user.build_and_check();
+
         let propose = "leeward propose --cluster pxc-a/cluster1 --storage";
-        user.done(&format!("{propose} minio-a {flags}"));
+        user.run_successfully(&format!("{propose} minio-a {}", state.first.flags));
         if state.is_merged {
-            user.merge();
+            user.merge_proposals();
         }
-        if state.second != Second::None {
-            user.played.outage(endpoint, true);
+
+        if state.second != SecondOutage::None {
+            user.simulation.stop_endpoint(state.first.endpoint);
             if !state.is_merged {
-                user.done("leeward withdraw minio-a-1122");
+                user.run_successfully("leeward withdraw minio-a-1122");
             }
-            user.done(&format!("{propose} {} --to minio-c", if state.is_merged { home } else { "minio-a" }));
-            if state.second == Second::CleanedUp {
-                user.stay(state.has_pitr);
-            }
+            let failed_storage = if state.is_merged { state.first.storage } else { "minio-a" };
+            user.run_successfully(&format!("{propose} {failed_storage} --to minio-c"));
         }
-        // The first storage works again.
-        user.played.outage("https://minio.a.example:9000", false);
+        if state.second == SecondOutage::CleanedUp {
+            user.make_proposal_permanent(state.has_pitr);
+        }
+
+        user.simulation.start_endpoint(ORIGINAL_ENDPOINT);
         user
     }
 
-    /// Finishes the incident that is proposed, and lets its storages last.
-    fn stay(&mut self, has_pitr: bool) {
-        let branch = self.played.world.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
+    /// Merges the open proposal and finishes its incident without a failback.
+    fn make_proposal_permanent(&mut self, has_pitr: bool) {
+        let branch = self.simulation.repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
         let id = branch.split('/').nth(1).unwrap();
-        self.merge();
-        for stage in ["resume --confirmed-backup full-1", "cleanup"].iter().skip(usize::from(!has_pitr)) {
-            self.done(&format!("leeward propose --incident {id} --stage {stage}"));
-            self.merge();
+        self.merge_proposals();
+
+        if has_pitr {
+            self.run_successfully(&format!("leeward propose --incident {id} --stage resume --confirmed-backup full-1"));
+            self.merge_proposals();
         }
-        self.before = self.look();
+
+        self.run_successfully(&format!("leeward propose --incident {id} --stage cleanup"));
+        self.merge_proposals();
+        self.permanent_spec = self.build_and_check();
     }
 
-    /// Types a line and keeps what it said.
-    fn typed(&mut self, line: &str) -> Run {
-        let run = self.played.typed(line);
-        self.log.push(format!("$ {line}\n{}{}[{}]", run.stdout, run.stderr, run.code));
+    /// Runs a command line and prints its output, which the test harness shows after a failure.
+    fn run_shell(&mut self, line: &str) -> Run {
+        let run = self.simulation.run_shell(line);
+        println!("$ {line}\n{}{}[{}]", run.stdout, run.stderr, run.code);
         run
     }
 
-    /// Types a line that has to work.
-    fn done(&mut self, line: &str) {
-        let run = self.typed(line);
+    fn run_successfully(&mut self, line: &str) {
+        let run = self.run_shell(line);
         assert_eq!(run.code, 0, "{run:?}");
     }
 
-    /// Merges every proposal, the oldest first; returns whether there was one.
-    fn merge(&mut self) -> bool {
+    /// Merges every proposal, oldest first. Returns whether there was any.
+    fn merge_proposals(&mut self) -> bool {
         let branches = ["for-each-ref", "--sort=committerdate", "--format=%(refname:short)", "refs/heads/leeward"];
-        let branches = self.played.world.git(&branches);
+        let branches = self.simulation.repo.git(&branches);
         for branch in branches.lines() {
-            self.played.merge(branch);
-            self.log.push(format!("merged {branch}"));
-            self.look();
+            self.simulation.merge(branch);
+            println!("merged {branch}");
+            self.build_and_check();
         }
         !branches.is_empty()
     }
 
-    /// Returns the backup block as the base builds it, without its keys. A storage keeps its place under its name, or Backups
-    /// point elsewhere. A schedule keeps its storage under its name, or retention deletes the backups on the other one.
-    fn look(&mut self) -> Value {
-        let world = &self.played.world;
-        let objects = Checkout::of(world, "main").build(world, ROOT);
+    /// Builds `main` and returns `spec.backup` without credentials. Checks two invariants on the way:
+    ///
+    /// - A storage never changes its location, because existing Backups refer to it by name.
+    /// - A schedule never changes its storage, because its retention would delete the backups on the old one.
+    fn build_and_check(&mut self) -> Value {
+        let objects = build_root(&self.simulation.repo, "main", ROOT);
         let mut backup = objects["PerconaXtraDBCluster pxc-a/cluster1"]["spec"]["backup"].clone();
         for (name, storage) in backup["storages"].as_object_mut().unwrap() {
             // A rotation may change these.
             storage["s3"]["credentialsSecret"].take();
             storage["annotations"].take();
-            let known = self.places.entry(name.clone()).or_insert_with(|| storage.clone());
-            assert_eq!(known, storage, "storage `{name}` changed");
+            let first_seen = self.seen_storages.entry(name.clone()).or_insert_with(|| storage.clone());
+            assert_eq!(first_seen, storage, "storage `{name}` changed");
         }
         for schedule in backup["schedule"].as_array().unwrap() {
             let name = schedule["name"].as_str().unwrap();
-            let home = &schedule["storageName"];
-            let known = self.homes.entry(name.to_owned()).or_insert_with(|| home.clone());
-            assert_eq!(known, home, "schedule `{name}` writes elsewhere under its name");
+            let storage = &schedule["storageName"];
+            let first_seen = self.seen_schedules.entry(name.to_owned()).or_insert_with(|| storage.clone());
+            assert_eq!(first_seen, storage, "schedule `{name}` changed its storage");
         }
         backup
     }
 
-    /// Types what leeward prints until no incident is open.
-    fn go_home(&mut self, dice: &mut Dice) {
-        // Whoever wants back what is merged asks for it first.
-        let first = if dice.one_in(2) { "leeward withdraw minio-a-1122" } else { "leeward" };
+    /// Follows leeward's suggestions until no incident is open.
+    fn close_all_incidents(&mut self, random: &mut Random) {
+        // Half of the users first try to withdraw the incident, even if it is merged.
+        let first = if random.one_in(2) { "leeward withdraw minio-a-1122" } else { "leeward" };
         let mut next = Some(first.to_owned());
-        for _ in 0..LINES {
+        for _ in 0..MAX_COMMANDS {
             let Some(line) = next else { return };
-            next = self.follow(&line, dice);
+            next = self.run_and_choose_next(&line, random);
         }
-        panic!("no way home");
+        panic!("an incident is still open after {MAX_COMMANDS} commands");
     }
 
-    /// Types a line and returns the next one, or nothing once no incident is open.
-    fn follow(&mut self, line: &str, dice: &mut Dice) -> Option<String> {
-        let run = self.typed(line);
+    /// Runs a command line and returns the next one, or `None` once no incident is open.
+    fn run_and_choose_next(&mut self, line: &str, random: &mut Random) -> Option<String> {
+        let run = self.run_shell(line);
         if line.starts_with("leeward backups ") {
-            // Nobody needs the backups that it lists any more.
-            let words = words(line).unwrap();
-            let flag = words.iter().position(|word| word == "--storage").unwrap();
-            self.played.empty(&words[flag + 1]);
-        } else if !self.merge() {
-            let status = self.played.typed("leeward status --format json").stdout;
+            // The user decides that the listed backups are no longer needed.
+            let args = words(line).unwrap();
+            let flag = args.iter().position(|arg| arg == "--storage").unwrap();
+            self.simulation.delete_backups(&args[flag + 1]);
+        } else if !self.merge_proposals() {
+            let status = self.simulation.run_shell("leeward status --format json").stdout;
             let status: Value = serde_json::from_str(&status).unwrap();
             if status["incidents"].as_array().unwrap().is_empty() {
                 return None;
             }
-            let printed = printed(line, &run);
-            if !printed.is_empty() {
-                return Some(printed[dice.roll(printed.len())].clone());
+            let suggestions = suggested_commands(line, &run);
+            if !suggestions.is_empty() {
+                return Some(suggestions[random.below(suggestions.len())].clone());
             }
         }
-        // It says where things stand.
+        // Without arguments, leeward shows the status and the next step.
         Some("leeward".to_owned())
     }
 }
 
-/// Returns the lines that a run prints to be typed next, with the words in capitals filled in.
-fn printed(line: &str, run: &Run) -> Vec<String> {
+/// Returns the commands that the output of `line` suggests, with their placeholders filled in.
+fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
     let hint = run.stderr.lines().find_map(|line| line.strip_prefix("hint: "));
     let next = run.stdout.split_once("Next:").map_or("", |(_, next)| next).lines().map(str::trim);
     let lines = hint.into_iter().chain(next.filter(|line| line.starts_with("leeward ")));
-    let whole = |text: &str| {
-        let is_whole = text.starts_with("leeward ");
-        if is_whole {
+    // A hint is either a whole command or flags to add to the previous one.
+    let to_command = |text: &str| {
+        if text.starts_with("leeward ") {
             text.to_owned()
         } else {
             format!("leeward {}", amended(&words(line).unwrap(), text).unwrap().join(" "))
         }
     };
-    lines.map(|text| whole(text).replace("--context NAME", "--context here").replace("TARGET", "minio-c")).collect()
+    lines
+        .map(|text| to_command(text).replace("--context NAME", "--context here").replace("TARGET", "minio-c"))
+        .collect()
+}
+
+fn check_recovery(seed: u64) {
+    let state = StartState::from_seed(seed);
+    println!("{state:?}");
+    let mut user = SimulatedUser::new(state);
+
+    user.close_all_incidents(&mut Random::new(seed));
+
+    assert_eq!(user.build_and_check(), user.permanent_spec);
+    assert_eq!(user.simulation.repo.git(&["ls-files", "*/recovery/*"]), "");
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn suggestions_close_all_incidents_from_a_pairwise_sample_of_states() {
+    for_each_seed(0..env_number("LEEWARD_LAWS_STATES").unwrap_or(PAIRWISE_STATES), check_recovery);
 }
 
 #[test]
-fn what_is_printed_leads_home_from_every_state() {
-    let test = "what_is_printed_leads_home_from_every_state";
-    if !has_program(test) {
-        return;
-    }
-    let seeds = match number("LEEWARD_LAWS_SEED") {
-        Some(seed) => seed..seed + 1,
-        None => 0..number("LEEWARD_LAWS_STATES").unwrap_or(STATES),
-    };
-    let mut failed = Vec::new();
-    let mut lines = 0;
-    for seed in seeds.clone() {
-        // 29 has no factor in common with the number of states: a short run has some of each kind.
-        let state = State::of(usize::try_from(seed).unwrap() * 29 % ALL);
-        let mut user = User::at(state);
-        println!("{test}: LEEWARD_LAWS_SEED={seed} {state:?}");
-        let way = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| {
-            user.go_home(&mut Dice::new(seed));
-            assert_eq!(user.look(), user.before);
-            assert_eq!(user.played.world.git(&["ls-files", "*/recovery/*"]), "");
-        }));
-        lines += user.log.len();
-        if way.is_err() {
-            println!("{}", user.log.join("\n"));
-            failed.push(seed);
-        }
-    }
-    println!("{test}: {seeds:?}, {lines} lines typed");
-    assert!(failed.is_empty(), "LEEWARD_LAWS_SEED={failed:?} failed");
+#[ignore = "slow; CI runs it with --include-ignored"]
+fn suggestions_close_all_incidents_from_the_remaining_states() {
+    for_each_seed(PAIRWISE_STATES..ALL_STATES, check_recovery);
+}
+
+#[test]
+fn the_seeds_cover_every_state() {
+    let states: HashSet<StartState> = (0..ALL_STATES).map(StartState::from_seed).collect();
+
+    assert_eq!(states.len(), FIRST_RECOVERIES.len() * 3 * 2 * 2);
 }

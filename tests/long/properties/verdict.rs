@@ -1,61 +1,63 @@
-//! Verdicts as `verify` would write them: a Backup is of one cluster, so a set resumes by a verdict of each.
+//! Fakes the verdict files that `leeward verify` writes after a successful backup.
+//!
+//! `--confirmed-backup` names the Backup of one cluster only, so resuming several clusters needs a verdict for each.
 
 use serde_json::{Value, json};
 
-use crate::properties::builds::{Checkout, Objects};
-use crate::support::repo::World;
+use crate::reference_build::{BuiltObjects, build_root};
+use crate::support::repo::TestRepo;
 
-/// What a verdict has to say that is enough for the next stage.
+/// The checks that must have passed before the stage `resume`.
 const CHECKS: [&str; 6] = ["merged", "applied", "intended", "observed", "backup", "place"];
 
-/// Writes a verdict that passed for each cluster of an incident of the work tree; returns the flags that name them.
-pub(crate) fn verdicts(world: &World, incident: &str) -> Vec<String> {
-    let files = world.git(&["ls-files", "*incident.yaml"]);
-    let own = files.lines().filter(|path| path.contains(&format!("recovery/{incident}/")));
-    let checkout = Checkout::of(world, "main");
-    let commit = world.git(&["rev-parse", "main"]);
-    let flags = own.enumerate().flat_map(|(number, path)| {
-        let opened: Value = serde_yaml::from_str(&world.read(path)).unwrap();
-        let root = opened["cluster"]["root"].as_str().unwrap();
-        let built = checkout.build(world, if root.is_empty() { "." } else { root });
-        let file = world.top().join(format!("verdict-{number}.json"));
-        std::fs::write(&file, verdict(&opened, &built, &commit).to_string()).unwrap();
-        ["--verdict".to_owned(), file.to_str().unwrap().to_owned()]
-    });
-    flags.collect()
+/// Writes a passed verdict for each cluster of a merged incident, and returns the `--verdict` flags for them.
+pub(crate) fn write_verdicts(repo: &TestRepo, incident: &str) -> Vec<String> {
+    let files = repo.git(&["ls-files", "*incident.yaml"]);
+    let incident_files = files.lines().filter(|path| path.contains(&format!("recovery/{incident}/")));
+    let commit = repo.git(&["rev-parse", "main"]);
+    let mut flags = Vec::new();
+    for (number, path) in incident_files.enumerate() {
+        let record: Value = serde_yaml::from_str(&repo.read(path)).unwrap();
+        let root = record["cluster"]["root"].as_str().unwrap();
+        let built = build_root(repo, "main", root);
+        let file = repo.top().join(format!("verdict-{number}.json"));
+        std::fs::write(&file, passed_verdict(&record, &built, &commit).to_string()).unwrap();
+        flags.extend(["--verdict".to_owned(), file.to_str().unwrap().to_owned()]);
+    }
+    flags
 }
 
-/// Returns where a backup of a storage lies.
-fn destination(cluster: &Value, built: &Objects, storage: &Value) -> String {
-    let is_it = |object: &&Value| {
+/// Returns the S3 URL that a backup of `cluster` on `storage` would have.
+fn backup_destination(cluster: &Value, built: &BuiltObjects, storage: &Value) -> String {
+    let is_cluster = |object: &&Value| {
         let namespace = object["metadata"]["namespace"].as_str().unwrap_or_default();
-        let meant = cluster["namespace"].as_str().unwrap_or_default();
-        // Flux puts every object there after the build.
-        let is_moved = meant == "from-the-owner";
+        let live_namespace = cluster["namespace"].as_str().unwrap_or_default();
+        // This is the generated `targetNamespace`, which Flux applies only after the build.
+        let is_set_by_flux = live_namespace == "from-the-owner";
         object["kind"] == "PerconaXtraDBCluster"
             && object["metadata"]["name"] == cluster["name"]
-            && (namespace == meant || namespace.is_empty() || is_moved)
+            && (namespace == live_namespace || namespace.is_empty() || is_set_by_flux)
     };
-    let found = built.values().find(is_it).unwrap_or_else(|| panic!("{cluster} in {:?}", built.keys()));
-    let s3 = &found["spec"]["backup"]["storages"][storage.as_str().unwrap_or_default()]["s3"];
+    let manifest = built.values().find(is_cluster).unwrap_or_else(|| panic!("{cluster} in {:?}", built.keys()));
+    let s3 = &manifest["spec"]["backup"]["storages"][storage.as_str().unwrap_or_default()]["s3"];
     let part = |field: &str| s3[field].as_str().unwrap_or_default().trim_matches('/').to_owned();
-    let place = [part("bucket"), part("prefix")].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>();
-    format!("s3://{}/full", place.join("/"))
+    let path = [part("bucket"), part("prefix")].into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>();
+    format!("s3://{}/full", path.join("/"))
 }
 
-/// Returns the verdict of an incident as it was opened.
-fn verdict(opened: &Value, built: &Objects, commit: &str) -> Value {
-    let to = &opened["to"];
-    let cluster = &opened["cluster"];
-    let storage = to["storages"].get(0).unwrap_or(&to["binlogs"]);
+/// Returns a passed verdict for the content of an `incident.yaml`.
+fn passed_verdict(record: &Value, built: &BuiltObjects, commit: &str) -> Value {
+    let target = &record["to"];
+    let cluster = &record["cluster"];
+    let storage = target["storages"].get(0).unwrap_or(&target["binlogs"]);
     let checks = CHECKS.map(|name| json!({"name": name, "outcome": "passed", "fact": "it did", "hint": null}));
     json!({
-        "version": 1, "kind": "Verdict", "incident": opened["id"], "action": opened["action"], "stage": "protect",
+        "version": 1, "kind": "Verdict", "incident": record["id"], "action": record["action"], "stage": "protect",
         "cluster": {"root": cluster["root"], "namespace": cluster["namespace"], "name": cluster["name"]},
         "verdict": "passed", "checks": checks,
         "backup": {"name": "cron-full-1", "storage": storage, "state": "Succeeded",
-            "destination": destination(cluster, built, storage), "completed": opened["opened_at"]},
-        "base": "main", "commit": commit, "live": "context `a`", "at": opened["opened_at"],
-        "opened_at": opened["opened_at"], "next": null,
+            "destination": backup_destination(cluster, built, storage), "completed": record["opened_at"]},
+        "base": "main", "commit": commit, "live": "context `a`", "at": record["opened_at"],
+        "opened_at": record["opened_at"], "next": null,
     })
 }

@@ -1,142 +1,158 @@
-//! The matrix: every version, action and stage. Each commit is merged, built by the program, held against the CRD of the
-//! version with nothing pruned, and against every row.
+//! Runs every scenario on every operator version.
+//!
+//! Each proposal is merged, built with the real kustomize, validated against the CRD and checked for all invariants.
+//! By default, all scenarios run only on the newest version and on 1.17, the last one without `retention`. The other
+//! versions get one failover each. `--include-ignored` runs the whole matrix.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use serde_json::Value;
 
-use crate::support::repo::{Run, World};
-use crate::versions::built::Built;
-use crate::versions::data::{Crd, files_and_program, minor};
-use crate::versions::estate::{Crons, Estate, Pitr, ROOT};
-use crate::versions::rows::{Case, ROWS};
-use crate::versions::schema::faults;
-use crate::versions::story::{Outcome, STORIES, Stage, Step, Story};
+use crate::run_without_suggestion_check;
+use crate::support::repo::{Run, TestRepo};
+use crate::versions::built_root::BuiltRoot;
+use crate::versions::invariants::{INVARIANTS, MergedStage};
+use crate::versions::repository::{PitrState, ROOT, RepoSpec, WeeklyStart};
+use crate::versions::samples::{ClusterCrd, SAMPLES, minor_version};
+use crate::versions::scenario::{ExpectedOutcome, PROTECT, RESUME, SCENARIOS, Scenario, ScenarioStage, ScenarioStep};
+use crate::versions::validator::validate;
 
-/// How many runs there were, by outcome.
+/// Running the suggested commands is slow and independent of the sample, so only the scenarios on this one do it.
+const SAMPLE_WITH_SUGGESTION_CHECK: &str = "1.20.0-dev";
+
+/// The number of `propose` runs with each outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub(crate) struct Tally {
-    /// Runs that committed, whose result held against CRD and rows.
+pub(crate) struct RunCounts {
     commits: usize,
-    /// Runs that refused, with the finding that was wanted.
     refusals: usize,
 }
 
-/// A repository in the middle of a story.
-struct Stand<'a> {
-    /// The story.
-    story: &'a Story,
-    /// Its repository.
-    world: World,
-    /// The CRD.
-    crd: &'a Crd,
-    /// What the repository is made of.
-    estate: &'a Estate,
+struct ScenarioRunner<'a> {
+    scenario: &'a Scenario,
+    repo: TestRepo,
+    crd: &'a ClusterCrd,
+    spec: &'a RepoSpec,
     /// The build before the incident.
-    origin: Built,
+    before: BuiltRoot,
 }
 
-/// Tells a story on an estate and checks every result; returns the last.
-pub(crate) fn tell(files: &Path, crd: &Crd, estate: &Estate, story: &Story, tally: &mut Tally) -> Option<Case> {
-    let world = estate.world(files);
-    let origin = Built::of(&world);
-    let stand = Stand { story, world, crd, estate, origin };
-    stand.check_schema(&stand.origin);
+/// Runs and checks each step of a scenario in a new repository. Returns the last merged stage, if there is one.
+pub(crate) fn run_scenario(
+    crd: &ClusterCrd,
+    spec: &RepoSpec,
+    scenario: &Scenario,
+    counts: &mut RunCounts,
+) -> Option<MergedStage> {
+    let repo = spec.create();
+    let before = BuiltRoot::from_main(&repo);
+    let runner = ScenarioRunner { scenario, repo, crd, spec, before };
+    runner.check_schema(&runner.before);
+
     let mut last = None;
-    for step in story.steps {
+    for step in scenario.steps {
         match step.outcome {
-            Outcome::Commits => {
-                last = Some(stand.commits(step));
-                tally.commits += 1;
+            ExpectedOutcome::Commits => {
+                last = Some(runner.expect_commit(step));
+                counts.commits += 1;
             }
-            Outcome::Refuses(id) => {
-                stand.refuses(step, id);
-                tally.refusals += 1;
+            ExpectedOutcome::Refuses(id) => {
+                runner.expect_refusal(step, id);
+                counts.refusals += 1;
             }
         }
     }
     last
 }
 
-impl Stand<'_> {
-    /// Runs a stage.
-    fn run(&self, step: &Step) -> Run {
-        self.world.leeward_with(&self.story.arguments(step), &[("LEEWARD_ACTIVATION", self.estate.activation)])
+impl ScenarioRunner<'_> {
+    fn run(&self, step: &ScenarioStep) -> Run {
+        let mut command = self.repo.leeward_command(&self.scenario.arguments(step));
+        command.env("LEEWARD_ACTIVATION", self.spec.activation);
+        if self.spec.sample == SAMPLE_WITH_SUGGESTION_CHECK {
+            Run::of(&mut command)
+        } else {
+            run_without_suggestion_check(&mut command)
+        }
     }
 
-    /// Runs a stage, merges it, and returns what is then there, checked.
-    fn commits(&self, step: &Step) -> Case {
-        let before = self.untouched();
+    /// Runs a step, merges its branch and checks the result.
+    fn expect_commit(&self, step: &ScenarioStep) -> MergedStage {
+        let before = self.snapshot_user_state();
         let run = self.run(step);
-        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{}: {}", self.story.name, run.stdout);
-        assert_eq!(self.untouched(), before, "{}: something beside leeward's branch changed", self.story.name);
-        let stage = if step.stage == Stage::Protect { "protect" } else { "resume" };
+        assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{}: {}", self.scenario.name, run.stdout);
+        assert_eq!(
+            self.snapshot_user_state(),
+            before,
+            "{}: something beside leeward's branch changed",
+            self.scenario.name
+        );
+
+        let stage = if step.stage == ScenarioStage::Protect { "protect" } else { "resume" };
         let branch = format!("leeward/minio-a-1122/{stage}");
-        let files = self.changed(&branch);
-        let is_component = self.world.show(&branch, &format!("{ROOT}/kustomization.yaml")).contains("components:");
-        assert_eq!(is_component, self.estate.activation == "auto", "{}", self.story.name);
-        self.world.git(&["merge", "-q", "--no-ff", "-m", stage, &branch]);
-        let case = Case {
-            r#move: self.story.r#move,
+        let files = self.changed_files(&branch);
+        let is_component = self.repo.show(&branch, &format!("{ROOT}/kustomization.yaml")).contains("components:");
+        assert_eq!(is_component, self.spec.activation == "auto", "{}", self.scenario.name);
+
+        self.repo.git(&["merge", "-q", "--no-ff", "-m", stage, &branch]);
+        let case = MergedStage {
+            kind: self.scenario.kind,
             stage: step.stage,
-            pitr: self.story.pitr,
-            origin: self.origin.clone(),
-            after: Built::of(&self.world),
+            pitr: self.scenario.pitr,
+            before: self.before.clone(),
+            after: BuiltRoot::from_main(&self.repo),
             files,
             report: run.stdout,
         };
         self.check_schema(&case.after);
-        let broken: Vec<String> =
-            ROWS.iter().filter_map(|(row, check)| Some(format!("{row}: {}", check(&case).err()?))).collect();
-        assert_eq!(
-            broken,
-            [""; 0],
-            "{} {stage}\n{}",
-            self.story.name,
-            serde_yaml::to_string(case.after.backup()).unwrap()
-        );
+        for (name, check) in INVARIANTS {
+            assert_eq!(check(&case), Ok(()), "{}, {stage}: {name}\n{:#}", self.scenario.name, case.after.backup());
+        }
         case
     }
 
-    /// Runs a stage that has to be refused by one finding, with nothing changed.
-    fn refuses(&self, step: &Step, id: &str) {
-        let before = self.world.snapshot();
+    /// Runs a step that must be refused with the finding `id`, and must change nothing.
+    fn expect_refusal(&self, step: &ScenarioStep, id: &str) {
+        let before = self.repo.snapshot();
         let run = self.run(step);
-        assert_refused(&run, id, self.story.name);
-        assert_eq!(self.world.snapshot(), before, "{}: a refused run changed something", self.story.name);
+        assert_refused(&run, id, self.scenario.name);
+        assert_eq!(self.repo.snapshot(), before, "{}: a refused run changed something", self.scenario.name);
     }
 
-    /// Returns work tree, index and refs, without the branches that are leeward's own.
-    fn untouched(&self) -> BTreeMap<PathBuf, Vec<u8>> {
-        let mut files = self.world.snapshot();
+    /// Returns the work tree, the index and all refs except leeward's branches.
+    fn snapshot_user_state(&self) -> BTreeMap<PathBuf, Vec<u8>> {
+        let mut files = self.repo.snapshot();
         files.retain(|path, _| !path.components().any(|part| part.as_os_str() == "leeward"));
         files
     }
 
-    /// Returns the files that a branch changes, before and after.
-    fn changed(&self, branch: &str) -> BTreeMap<String, (String, String)> {
-        let paths = self.world.git(&["diff", "--name-only", "main", branch]);
-        let has = |revision: &str, path: &str| !self.world.git(&["ls-tree", revision, path]).is_empty();
+    /// Returns the old and new text of each file that a branch changes. A missing file is empty.
+    fn changed_files(&self, branch: &str) -> BTreeMap<String, (String, String)> {
+        let paths = self.repo.git(&["diff", "--name-only", "main", branch]);
         let read = |revision: &str, path: &str| {
-            if has(revision, path) { self.world.show(revision, path) } else { String::new() }
+            String::from_utf8(self.repo.try_git(&["show", &format!("{revision}:{path}")]).stdout).unwrap()
         };
         paths.lines().map(|path| (path.to_owned(), (read("main", path), read(branch, path)))).collect()
     }
 
-    /// Holds a build against the version it is written in and the version it is stored in.
-    fn check_schema(&self, built: &Built) {
-        for version in [self.estate.api, "v1"] {
-            assert_eq!(faults(self.crd.schema(version), built.cluster()), [""; 0], "{}, {version}", self.story.name);
+    /// Validates the cluster against the API version of its manifest, and against the storage version `v1`.
+    fn check_schema(&self, built: &BuiltRoot) {
+        for version in [self.spec.api_version, "v1"] {
+            assert_eq!(
+                validate(self.crd.schema(version), built.cluster()),
+                [""; 0],
+                "{}, {version}",
+                self.scenario.name
+            );
         }
     }
 }
 
-/// Asserts that a run was refused by one finding and that both streams say so.
+/// Asserts that `id` is the only refusing finding, that stderr names it too, and that nothing was proposed.
 pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
     assert_eq!(run.code, 3, "{name}: {run:?}");
     let report: Value = serde_json::from_str(&run.stdout).unwrap();
-    let refusing: Vec<&str> = findings(&report, "refuse");
+    let refusing: Vec<&str> = finding_ids(&report, "refuse");
     assert_eq!(refusing, [id], "{name}: {}", run.stdout);
     assert!(
         run.stderr.starts_with(&format!("error: the recovery of `pxc/cluster1` is refused: {id}: ")),
@@ -146,101 +162,133 @@ pub(crate) fn assert_refused(run: &Run, id: &str, name: &str) {
     assert!(report["proposal"].is_null() && report["files"] == Value::Array(Vec::new()), "{}", run.stdout);
 }
 
-/// Returns the ids of the findings of a level, for the one cluster of a report.
-pub(crate) fn findings<'a>(report: &'a Value, level: &str) -> Vec<&'a str> {
+/// Returns the ids of the findings at `level` for the first cluster of a report.
+pub(crate) fn finding_ids<'a>(report: &'a Value, level: &str) -> Vec<&'a str> {
     let all = report["clusters"][0]["findings"].as_array().unwrap_or_else(|| panic!("no plan: {report}"));
     all.iter().filter(|finding| finding["level"] == level).map(|finding| finding["id"].as_str().unwrap()).collect()
 }
 
-/// Tells every story on the sample of a version, those that move schedules also with crons that never meet.
-fn every_story(test: &str, sample: &'static str) {
-    let Some(files) = files_and_program(test) else { return };
-    let crd = Crd::of(&files, sample);
-    let mut tally = Tally::default();
-    for story in &STORIES {
-        let api = match minor(sample) {
-            10 => "v1-10-0",
-            11 => "v1-11-0",
-            _ => "v1",
-        };
-        let estate = Estate { pitr: story.pitr, api, ..Estate::of(sample) };
-        drop(tell(&files, &crd, &estate, story, &mut tally));
-        if story.r#move.moves_schedules() && story.pitr == Pitr::On {
-            drop(tell(&files, &crd, &Estate { crons: Crons::Apart, ..estate }, story, &mut tally));
+/// Returns the default settings, with the `apiVersion` that the operator version uses in its manifests.
+fn repo_spec(sample: &'static str) -> RepoSpec {
+    let api_version = match minor_version(sample) {
+        10 => "v1-10-0",
+        11 => "v1-11-0",
+        _ => "v1",
+    };
+    RepoSpec { api_version, ..RepoSpec::new(sample) }
+}
+
+/// Runs all scenarios. Those that move schedules and binlogs run again with schedules that never start together.
+fn run_all_scenarios(sample: &'static str) {
+    let crd = ClusterCrd::load(sample);
+    let mut counts = RunCounts::default();
+    for scenario in &SCENARIOS {
+        let spec = RepoSpec { pitr: scenario.pitr, ..repo_spec(sample) };
+        drop(run_scenario(&crd, &spec, scenario, &mut counts));
+        if scenario.kind.moves_schedules() && scenario.pitr == PitrState::On {
+            drop(run_scenario(
+                &crd,
+                &RepoSpec { weekly_start: WeeklyStart::HalfHourLater, ..spec },
+                scenario,
+                &mut counts,
+            ));
         }
     }
-    eprintln!("{sample}: {} runs, {tally:?}", tally.commits + tally.refusals);
-    assert_eq!(tally, Tally { commits: 17, refusals: 17 });
+    eprintln!("{sample}: {} runs, {counts:?}", counts.commits + counts.refusals);
+    assert_eq!(counts, RunCounts { commits: 17, refusals: 17 });
+}
+
+#[test_with::path(../shared/data/pxc-operator)]
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn fails_over_on_every_operator_version() {
+    let failover = Scenario { steps: &[PROTECT, RESUME], ..SCENARIOS[0] };
+    for sample in ["1.10.0", "1.11.0"].into_iter().chain(SAMPLES.map(|(version, _)| version)) {
+        run_scenario(&ClusterCrd::load(sample), &repo_spec(sample), &failover, &mut RunCounts::default()).unwrap();
+    }
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_10() {
-    every_story("recovers_on_operator_1_10", "1.10.0");
+    run_all_scenarios("1.10.0");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_11() {
-    every_story("recovers_on_operator_1_11", "1.11.0");
+    run_all_scenarios("1.11.0");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_12() {
-    every_story("recovers_on_operator_1_12", "1.12.0");
+    run_all_scenarios("1.12.0");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_13() {
-    every_story("recovers_on_operator_1_13", "1.13.0");
+    run_all_scenarios("1.13.0");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_14() {
-    every_story("recovers_on_operator_1_14", "1.14.1");
+    run_all_scenarios("1.14.1");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_15() {
-    every_story("recovers_on_operator_1_15", "1.15.1");
+    run_all_scenarios("1.15.1");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_16() {
-    every_story("recovers_on_operator_1_16", "1.16.1");
+    run_all_scenarios("1.16.1");
 }
 
+#[test_with::path(../shared/data/pxc-operator)]
+#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn recovers_on_operator_1_17() {
-    every_story("recovers_on_operator_1_17", "1.17.0");
+    run_all_scenarios("1.17.0");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_18() {
-    every_story("recovers_on_operator_1_18", "1.18.0");
+    run_all_scenarios("1.18.0");
 }
 
 #[test]
+#[ignore = "slow; CI runs it with --include-ignored"]
 fn recovers_on_operator_1_19() {
-    every_story("recovers_on_operator_1_19", "1.19.0");
+    run_all_scenarios("1.19.0");
 }
 
+#[test_with::path(../shared/data/pxc-operator)]
+#[test_with::executable(kustomize || kubectl)]
 #[test]
 fn recovers_on_operator_1_20() {
-    every_story("recovers_on_operator_1_20", "1.20.0-dev");
+    run_all_scenarios("1.20.0-dev");
 }
 
+#[test_with::path(../shared/data/pxc-operator)]
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-fn recovers_a_cluster_written_in_an_older_served_version_by_a_patch_of_the_root() {
-    let test = "recovers_a_cluster_written_in_an_older_served_version_by_a_patch_of_the_root";
-    let Some(files) = files_and_program(test) else { return };
-    let mut tally = Tally::default();
-    for (api, sample) in [("v1-10-0", "1.17.0"), ("v1-11-0", "1.20.0-dev")] {
-        let crd = Crd::of(&files, sample);
-        for story in STORIES.iter().filter(|story| story.pitr == Pitr::On) {
-            let estate = Estate { api, activation: "append", ..Estate::of(sample) };
-            let case = tell(&files, &crd, &estate, story, &mut tally).unwrap();
-            assert_eq!(case.after.cluster()["apiVersion"], format!("pxc.percona.com/{api}"));
+fn an_appended_patch_recovers_a_cluster_with_an_older_api_version() {
+    let mut counts = RunCounts::default();
+    for (api_version, sample) in [("v1-10-0", "1.17.0"), ("v1-11-0", "1.20.0-dev")] {
+        let crd = ClusterCrd::load(sample);
+        for scenario in SCENARIOS.iter().filter(|scenario| scenario.pitr == PitrState::On) {
+            let spec = RepoSpec { api_version, activation: "append", ..RepoSpec::new(sample) };
+            let case = run_scenario(&crd, &spec, scenario, &mut counts).unwrap();
+            assert_eq!(case.after.cluster()["apiVersion"], format!("pxc.percona.com/{api_version}"));
         }
     }
-    eprintln!("older served versions: {} runs, {tally:?}", tally.commits + tally.refusals);
-    assert_eq!(tally, Tally { commits: 16, refusals: 14 });
+    eprintln!("older served versions: {} runs, {counts:?}", counts.commits + counts.refusals);
+    assert_eq!(counts, RunCounts { commits: 16, refusals: 14 });
 }

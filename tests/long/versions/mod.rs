@@ -1,22 +1,20 @@
-//! The main job on the sample clusters of every operator version: what is proposed is built again and held against that
-//! version's CRD with nothing pruned, and against each row of docs/operator.md 0, without the planner's code.
-//! Needs a `kustomize` or `kubectl` program and the operator's files (`LEEWARD_DATA`, else `../shared/data`); names what it skips without them.
+//! Runs `leeward propose` on the sample cluster of every supported operator version.
+//!
+//! The real kustomize builds each proposal. The result must be valid for the CRD of that version, and must satisfy the
+//! invariants from docs/operator.md 0. The samples and CRDs come from the data set `pxc-operator`.
 
-#![expect(clippy::print_stderr, reason = "a test says how much it ran")]
+#![expect(clippy::print_stderr, reason = "the tests print how much they checked")]
 
-mod axes;
-mod built;
-mod data;
-mod estate;
-mod fields;
-mod listed;
-mod live;
-mod manifest;
+mod built_root;
+mod embedded_fields;
+mod existing_storage;
+mod invariants;
 mod matrix;
-mod rows;
-mod runbook;
-mod schema;
-mod schema_proof;
-mod second;
-mod story;
+mod repository;
+mod samples;
+mod scenario;
+mod second_incident;
 mod tables;
+mod templates;
+mod validator;
+mod version_pairs;

@@ -1,4 +1,4 @@
-//! The files of an estate as a team would have written them; words in capitals are replaced by [`crate::versions::estate`].
+//! The files of the test repository. [`crate::versions::repository`] fills in the upper-case placeholders.
 
 /// The root's kustomization.
 pub(crate) const KUSTOMIZATION: &str = "\
@@ -10,7 +10,7 @@ resources:
 - ../../../fleet/pxc
 ";
 
-/// The overlay that gives the sample what an incident needs.
+/// The kustomization between the root and the operator's sample cluster.
 pub(crate) const FLEET: &str = "\
 resources:
 - ../../base/pxc
@@ -21,7 +21,7 @@ patches:
     kind: PerconaXtraDBCluster
 ";
 
-/// Where the keys of the failing endpoint come from.
+/// The credentials of the endpoint that fails.
 pub(crate) const CREDENTIALS: &str = "\
 apiVersion: external-secrets.io/v1
 kind: ExternalSecret
@@ -33,7 +33,7 @@ spec:
   - extract: {key: minio-a}
 ";
 
-/// The patch, with words in capitals to be replaced.
+/// A patch with storages and schedules. `minio-a` has many optional fields, which leeward has to copy correctly.
 pub(crate) const BACKUP: &str = r#"apiVersion: pxc.percona.com/API
 kind: PerconaXtraDBCluster
 metadata:
@@ -85,7 +85,7 @@ spec:
       storageName: minio-a-binlogs
 "#;
 
-/// leeward.yaml, with words in capitals to be replaced.
+/// The content of `leeward.yaml`.
 pub(crate) const CONFIG: &str = "\
 version: 1
 targets:

@@ -1,5 +1,6 @@
-//! The embedded schemas on the operator's own files: its samples hold no field that is unknown, and the defaults are those
-//! that its definitions write down, no more.
+//! Checks the unknown fields and default values that leeward derives from its embedded CRD schemas.
+//!
+//! `leeward preview` uses them to predict what an API server stores for a manifest.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -8,11 +9,12 @@ use leeward::model::object::Object;
 use leeward::preview::schema::{Node, Schema};
 use serde_json::{Value, json};
 
-use crate::versions::data::{SAMPLES, operator_files};
-use crate::versions::tables::definitions;
+use crate::support::data::operator_files;
+use crate::versions::samples::SAMPLES;
+use crate::versions::tables::read_crds;
 
-/// Returns the operator's objects in the files of a folder, and in those of its `backup` folder.
-fn objects(folder: &Path) -> Vec<Object> {
+/// Reads the operator's custom resources from `folder` and its subfolder `backup`.
+fn read_custom_resources(folder: &Path) -> Vec<Object> {
     let files = [folder.to_owned(), folder.join("backup")].map(std::fs::read_dir);
     let paths = files.into_iter().flatten().flatten().map(|entry| entry.unwrap().path());
     let texts = paths.filter(|path| path.is_file() && !path.ends_with("crd.yaml"));
@@ -22,100 +24,102 @@ fn objects(folder: &Path) -> Vec<Object> {
     values.map(Object::new).filter(|object| object.id.group == "pxc.percona.com").collect()
 }
 
-/// Returns the paths of what one value has and another has not.
-fn added(path: &str, before: &Value, after: &Value) -> Vec<String> {
+/// Lists the fields that are new or different in `after`.
+fn changed_fields(path: &str, before: &Value, after: &Value) -> Vec<String> {
     match (before, after) {
         (Value::Object(before), Value::Object(after)) => {
-            let of_field = |(name, value): (&String, &Value)| match before.get(name) {
-                Some(before) => added(&format!("{path}.{name}"), before, value),
+            let compare_field = |(name, value): (&String, &Value)| match before.get(name) {
+                Some(before) => changed_fields(&format!("{path}.{name}"), before, value),
                 None => vec![format!("{path}.{name} = {value}")],
             };
-            after.iter().flat_map(of_field).collect()
+            after.iter().flat_map(compare_field).collect()
         }
         (Value::Array(before), Value::Array(after)) => {
             let items = before.iter().zip(after).enumerate();
-            items.flat_map(|(at, (before, after))| added(&format!("{path}[{at}]"), before, after)).collect()
+            items
+                .flat_map(|(index, (before, after))| changed_fields(&format!("{path}[{index}]"), before, after))
+                .collect()
         }
         _ if before == after => Vec::new(),
         _ => vec![format!("{path}: {before} -> {after}")],
     }
 }
 
-/// Returns every default that a schema of a definition writes down, by path.
-fn written(path: &str, schema: &Value, found: &mut BTreeMap<String, Value>) {
+/// Collects the default values of a CRD's OpenAPI schema by field path.
+fn collect_crd_defaults(path: &str, schema: &Value, defaults: &mut BTreeMap<String, Value>) {
     if let Some(default) = schema.get("default") {
-        found.insert(path.to_owned(), default.clone());
+        defaults.insert(path.to_owned(), default.clone());
     }
     for (name, field) in schema["properties"].as_object().into_iter().flatten() {
-        written(&format!("{path}.{name}"), field, found);
+        collect_crd_defaults(&format!("{path}.{name}"), field, defaults);
     }
-    for (word, sign) in [("items", "[]"), ("additionalProperties", "{}")] {
-        written_inside(&format!("{path}{sign}"), &schema[word], found);
-    }
-}
-
-/// Does the same for what may not be there.
-fn written_inside(path: &str, schema: &Value, found: &mut BTreeMap<String, Value>) {
-    if schema.is_object() {
-        written(path, schema, found);
-    }
-}
-
-/// Returns every default below a place, by path.
-fn known(path: &str, node: &Node, found: &mut BTreeMap<String, Value>) {
-    if let Some(default) = &node.default {
-        found.insert(path.to_owned(), default.clone());
-    }
-    for (name, field) in node.fields().filter(|(name, _)| !(path.is_empty() && *name == "metadata")) {
-        known(&format!("{path}.{name}"), field, found);
-    }
-    for (sign, inner) in [("[]", node.item()), ("{}", node.values())] {
-        if let Some(inner) = inner {
-            known(&format!("{path}{sign}"), inner, found);
+    for (keyword, suffix) in [("items", "[]"), ("additionalProperties", "{}")] {
+        if schema[keyword].is_object() {
+            collect_crd_defaults(&format!("{path}{suffix}"), &schema[keyword], defaults);
         }
     }
 }
 
+/// Collects the default values of leeward's parsed schema by field path. Skips `metadata`, which CRDs do not describe.
+fn collect_parsed_defaults(path: &str, node: &Node, defaults: &mut BTreeMap<String, Value>) {
+    if let Some(default) = &node.default {
+        defaults.insert(path.to_owned(), default.clone());
+    }
+    for (name, field) in node.fields().filter(|(name, _)| !(path.is_empty() && *name == "metadata")) {
+        collect_parsed_defaults(&format!("{path}.{name}"), field, defaults);
+    }
+    for (suffix, inner) in [("[]", node.item()), ("{}", node.values())] {
+        if let Some(inner) = inner {
+            collect_parsed_defaults(&format!("{path}{suffix}"), inner, defaults);
+        }
+    }
+}
+
+#[test_with::path(../shared/data/pxc-operator)]
 #[test]
-fn no_sample_of_the_operator_holds_a_field_that_its_table_does_not_know() {
-    let Some(files) = operator_files("no_sample_of_the_operator_holds_a_field_that_its_table_does_not_know") else {
-        return;
-    };
+fn the_embedded_schemas_know_every_field_of_the_samples() {
     for (version, _) in SAMPLES {
-        let objects = objects(&files.join(version).join("deploy"));
+        let objects = read_custom_resources(&operator_files().join(version).join("deploy"));
         for Object { id, value } in &objects {
             let schema = Schema::embedded(id, Some(version)).unwrap_or_else(|| panic!("no {id} of {version}"));
             assert_eq!(schema.undeclared(value), [""; 0], "{version} {id} by {}", schema.source);
+
+            // Applying defaults must not change a value that the sample sets.
             let mut defaulted = value.clone();
             schema.defaulted(&mut defaulted);
-            assert!(schema.root.same(value, value) && added("", &defaulted, value) == [""; 0], "{version} {id}");
+            assert!(
+                schema.root.same(value, value) && changed_fields("", &defaulted, value) == [""; 0],
+                "{version} {id}"
+            );
         }
         eprintln!("{version}: {} objects, no field unknown", objects.len());
     }
 }
 
+#[test_with::path(../shared/data/pxc-operator)]
 #[test]
-fn the_defaults_are_those_that_the_definitions_write_down() {
-    let Some(files) = operator_files("the_defaults_are_those_that_the_definitions_write_down") else { return };
+fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
     for (version, file) in SAMPLES {
-        for crd in definitions(&files.join(file)) {
+        for crd in read_crds(&operator_files().join(file)) {
             let schema = Schema::of_crd(&crd, "v1").unwrap();
             let versions = crd["spec"]["versions"].as_array().unwrap();
-            let v1 = versions.iter().find(|one| one["name"] == "v1").unwrap();
-            let [mut of_crd, mut of_schema] = [BTreeMap::new(), BTreeMap::new()];
-            written("", v1.pointer("/schema/openAPIV3Schema").unwrap(), &mut of_crd);
-            known("", &schema.root, &mut of_schema);
-            assert_eq!(of_crd, of_schema);
-            eprintln!("{version} {}: {} defaults", crd["spec"]["names"]["kind"], of_crd.len());
+            let v1 = versions.iter().find(|entry| entry["name"] == "v1").unwrap();
+
+            let mut expected = BTreeMap::new();
+            let mut actual = BTreeMap::new();
+            collect_crd_defaults("", v1.pointer("/schema/openAPIV3Schema").unwrap(), &mut expected);
+            collect_parsed_defaults("", &schema.root, &mut actual);
+            assert_eq!(expected, actual);
+            eprintln!("{version} {}: {} defaults", crd["spec"]["names"]["kind"], expected.len());
         }
     }
 }
 
-/// What an API server 1.34.4 with the definitions of 1.20.0 answered to a dry run, in the parts that it changed: unknown
-/// fields gone, nulls gone or replaced, defaults in the objects that are there.
+/// The expected value is from a dry run on an API server 1.34.4 with the CRDs of 1.20.0. The server dropped unknown
+/// fields, dropped or defaulted nulls, and added defaults inside the objects that exist.
 #[test]
-fn a_cluster_of_1_20_becomes_what_an_api_server_made_of_it() {
-    let given = json!({
+fn pruning_and_defaulting_match_a_real_api_server() {
+    let manifest = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db"},
         "spec": {
             "extra": null, "passwordGenerationOptions": {}, "logcollector": null,
@@ -134,7 +138,7 @@ fn a_cluster_of_1_20_becomes_what_an_api_server_made_of_it() {
         },
         "unknown": {"a": null, "b": [1]},
     });
-    let made = json!({
+    let stored = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db"},
         "spec": {
             "passwordGenerationOptions": {"maxLength": 20, "minLength": 16, "symbols": "!#$%&()*+,-.<=>?@[]^_{}~"},
@@ -158,10 +162,12 @@ fn a_cluster_of_1_20_becomes_what_an_api_server_made_of_it() {
         },
         "unknown": {"a": null, "b": [1]},
     });
-    let object = Object::new(given);
+    let object = Object::new(manifest);
     let schema = Schema::embedded(&object.id, Some("1.20.0")).unwrap();
     let mut value = object.value;
+
     schema.undeclared(&value).iter().for_each(|path| crate::support::fields::remove(&mut value, path));
     schema.defaulted(&mut value);
-    assert_eq!(value, made);
+
+    assert_eq!(value, stored);
 }

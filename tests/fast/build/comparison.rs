@@ -1,68 +1,65 @@
-//! Both builders on one root: any difference is a failure, also that only one of them refuses.
+//! Tests `--builder verify`, which runs both the built-in builder and kustomize, and fails if they disagree.
 
 use leeward::builder::{Builder, Choice, Extent};
 use leeward::failure::{Kind, kind_of};
-use leeward::kustomize::files::Memory;
 use leeward::kustomize::restrict::Restrictor;
 use leeward::model::path::RepoPath;
 
-/// A tree of files.
-fn tree(files: &[(&str, &str)]) -> Memory {
-    Memory(files.iter().map(|(path, text)| ((*path).to_owned(), text.as_bytes().to_vec())).collect())
-}
+use crate::support::kustomize_input::memory_tree;
+use crate::support::repo;
 
-/// Verifies the top of a tree against a program that is a script; returns the failure.
-fn failure(files: &[(&str, &str)], script: &str) -> String {
+/// Builds `files` with `script` as a fake kustomize, and returns the error.
+fn comparison_error(files: &[(&str, &str)], script: &str) -> String {
     let folder = tempfile::tempdir().expect("a folder");
     let program = folder.path().join("kustomize");
     crate::support::script::script(&program, script);
     let builder = Builder::new(Choice::Verify, Some(folder.path().as_os_str()));
+
     let error = builder
-        .build(&tree(files), &RepoPath::default(), Restrictor::RootOnly, Extent::Whole)
+        .build(&memory_tree(files), &RepoPath::default(), Restrictor::RootOnly, Extent::Whole)
         .expect_err("the builders differ");
     assert_eq!(kind_of(&error), Kind::Refused, "{error:#}");
     format!("{error:#}")
 }
 
-/// An object.
 const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata:\n  name: x\n";
 
 #[test]
-fn only_one_of_them_refuses() {
+fn the_error_says_how_the_builders_disagree() {
     let good = [("kustomization.yaml", "resources: [x.yaml]\n"), ("x.yaml", OBJECT)];
     assert_eq!(
-        failure(&good, "echo 'Error: not today' >&2; exit 1"),
+        comparison_error(&good, "echo 'Error: not today' >&2; exit 1"),
         "failed to build `.`: the two builders differ: only the program fails, not today"
     );
     let bad = [("kustomization.yaml", "resources: [x.yaml, x.yaml]\n"), ("x.yaml", OBJECT)];
-    let text = failure(&bad, "printf 'kind: A\\nmetadata: {name: x}\\n'");
+    let text = comparison_error(&bad, "printf 'kind: A\\nmetadata: {name: x}\\n'");
     assert!(text.contains("the two builders differ: only the built-in builder fails, `"), "{text}");
-    let text = failure(&bad, "echo 'Error: not today' >&2; exit 1");
+
+    // If both fail, the error of the built-in builder is reported.
+    let text = comparison_error(&bad, "echo 'Error: not today' >&2; exit 1");
     assert!(!text.contains("differ") && !text.contains("not today"), "{text}");
-    let text = failure(&good, "printf 'apiVersion: v1\\nkind: A\\nmetadata:\\n  name: y\\n'");
+
+    let text = comparison_error(&good, "printf 'apiVersion: v1\\nkind: A\\nmetadata:\\n  name: y\\n'");
     assert!(text.ends_with("the two builders differ: `A x` built in, `A y` by the program"), "{text}");
 }
 
 #[test]
-fn what_is_unsupported_cannot_be_compared() {
+fn an_unsupported_feature_cannot_be_compared() {
     assert_eq!(
-        failure(&[("kustomization.yaml", "buildMetadata: [originAnnotations]\n")], "exit 0"),
+        comparison_error(&[("kustomization.yaml", "buildMetadata: [originAnnotations]\n")], "exit 0"),
         "failed to build `.`: unsupported: `kustomization.yaml` uses `buildMetadata`, which the built-in builder does \
          not support, so there is nothing to compare"
     );
 }
 
+#[test_with::executable(kustomize || kubectl)]
 #[test]
-fn probes_of_both_are_the_same_sets() {
-    let test = "probes_of_both_are_the_same_sets";
-    if crate::build::builder(test).is_none() {
-        return;
-    }
-    let builder = Builder::new(Choice::Verify, crate::build::variable("PATH").as_deref());
-    let cr = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: c}\n\
+fn both_builders_agree_on_partial_builds() {
+    let builder = Builder::new(Choice::Verify, Some(repo::path().as_os_str()));
+    let cluster = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: c}\n\
               spec: {secretsName: s, b: 2, a: 1}\n";
-    let files = tree(&[
-        ("base/cr.yaml", cr),
+    let files = memory_tree(&[
+        ("base/cr.yaml", cluster),
         (
             "base/more.yaml",
             "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\n---\napiVersion: v1\nkind: Namespace\nmetadata: {name: n}\n\

@@ -1,7 +1,6 @@
-//! Mutation fuzz: arbitrary bytes as files give a result or an error, never a panic, in bounded memory and time.
+//! Feeds damaged and oversized input to the built-in builder. It must not panic, hang or exhaust the memory.
 //!
-//! `LEEWARD_MUTATIONS=200000 cargo test --release --test long mutation:: -- --nocapture` runs 200,000 builds; the default is short.
-#![expect(clippy::disallowed_methods, reason = "the environment says how long to run")]
+//! For a long run: `LEEWARD_MUTATIONS=200000 cargo test --release --test long mutation:: -- --nocapture`.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,22 +9,12 @@ use std::time::{Duration, Instant};
 
 use leeward::kustomize::{Cache, Limits, Memory, Options, build};
 
-/// A seeded generator (splitmix64).
-struct Random(u64);
+use crate::env_number;
+use crate::support::kustomize_input::load_tree;
+use crate::support::random::Random;
 
-impl Random {
-    /// A number below `end`.
-    fn below(&mut self, end: usize) -> usize {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        usize::try_from((z ^ (z >> 31)) % u64::try_from(end.max(1)).expect("usize fits")).expect("below usize")
-    }
-}
-
-/// Pieces that are likely to reach odd code.
-const PIECES: [&str; 34] = [
+/// Fragments that are likely to reach rare branches of the YAML parser and the builder.
+const FRAGMENTS: [&str; 34] = [
     "&a ",
     "*a",
     "<<: *a\n",
@@ -62,56 +51,36 @@ const PIECES: [&str; 34] = [
     "kind: List\nitems:\n",
 ];
 
-/// The kustomizations that are mutated: the fixtures.
-fn seeds() -> Vec<BTreeMap<String, Vec<u8>>> {
+/// Returns the input files of each fixture.
+fn load_fixtures() -> Vec<BTreeMap<String, Vec<u8>>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/kustomize");
     let mut cases: Vec<_> =
         std::fs::read_dir(folder).expect("the fixtures are there").flatten().map(|entry| entry.path()).collect();
     cases.sort();
-    cases
-        .iter()
-        .filter(|case| case.is_dir())
-        .map(|case| {
-            let mut files = BTreeMap::new();
-            load(&case.join("input"), "", &mut files);
-            files
-        })
-        .collect()
+    cases.iter().filter(|case| case.is_dir()).map(|case| load_tree(&case.join("input")).0).collect()
 }
 
-/// Loads a folder.
-fn load(folder: &Path, prefix: &str, files: &mut BTreeMap<String, Vec<u8>>) {
-    for entry in std::fs::read_dir(folder).expect("a case is readable").flatten() {
-        let path = format!("{prefix}{}", entry.file_name().to_string_lossy());
-        if entry.path().is_dir() {
-            load(&entry.path(), &format!("{path}/"), files);
-        } else {
-            files.insert(path, std::fs::read(entry.path()).expect("a file is readable"));
-        }
-    }
-}
-
-/// Changes some bytes of a file.
+/// Makes one or two random edits: changes a byte, deletes or repeats a range, truncates, or inserts a fragment.
 fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
     for _ in 0..=random.below(2) {
-        let at = random.below(bytes.len() + 1);
+        let offset = random.below(bytes.len() + 1);
         match random.below(6) {
-            0 if at < bytes.len() => bytes[at] = u8::try_from(random.below(256)).expect("a byte"),
-            1 if at < bytes.len() => {
-                let end = (at + 1 + random.below(20)).min(bytes.len());
-                bytes.drain(at..end);
+            0 if offset < bytes.len() => bytes[offset] = u8::try_from(random.below(256)).expect("a byte"),
+            1 if offset < bytes.len() => {
+                let end = (offset + 1 + random.below(20)).min(bytes.len());
+                bytes.drain(offset..end);
             }
             2 => {
-                let end = (at + random.below(200)).min(bytes.len());
-                let copy = bytes[at..end].to_vec();
+                let end = (offset + random.below(200)).min(bytes.len());
+                let copy = bytes[offset..end].to_vec();
                 let times = if random.below(50) == 0 { 300 } else { 1 + random.below(3) };
-                bytes.splice(at..at, copy.repeat(times));
+                bytes.splice(offset..offset, copy.repeat(times));
             }
-            3 => bytes.truncate(at),
+            3 => bytes.truncate(offset),
             _ => {
-                let piece = PIECES[random.below(PIECES.len())];
+                let piece = random.pick(&FRAGMENTS);
                 let times = if random.below(100) == 0 { 2000 } else { 1 };
-                bytes.splice(at..at, piece.repeat(times).into_bytes());
+                bytes.splice(offset..offset, piece.repeat(times).into_bytes());
             }
         }
     }
@@ -119,104 +88,112 @@ fn mutate(random: &mut Random, bytes: &mut Vec<u8>) {
 
 #[test]
 fn arbitrary_bytes_give_a_result_or_an_error() {
-    let count: u64 = std::env::var_os("LEEWARD_MUTATIONS").and_then(|text| text.to_str()?.parse().ok()).unwrap_or(3000);
-    let seeds = seeds();
-    let mut built = 0usize;
+    let count = env_number("LEEWARD_MUTATIONS").unwrap_or(3000);
+    let fixtures = load_fixtures();
+    let mut successes = 0usize;
     let mut slowest = Duration::ZERO;
     let cache = Cache::new();
     for seed in 0..count {
-        let mut random = Random(seed);
-        let mut files = seeds[random.below(seeds.len())].clone();
+        let mut random = Random::new(seed);
+        let mut files = fixtures[random.below(fixtures.len())].clone();
         let keys: Vec<String> = files.keys().cloned().collect();
         let chosen = &keys[random.below(keys.len())];
         mutate(&mut random, files.get_mut(chosen).expect("the key is there"));
+
         let root = if files.keys().any(|key| key.starts_with("over/")) { "over" } else { "" };
-        let start = spent();
-        built += usize::from(build(&Memory(files), root, &Options::default(), &cache).is_ok());
-        slowest = slowest.max(spent().saturating_sub(start));
+        let start = cpu_time();
+        successes += usize::from(build(&Memory(files), root, &Options::default(), &cache).is_ok());
+        slowest = slowest.max(cpu_time().saturating_sub(start));
     }
     println!(
-        "{count} builds of mutated files, {built} with a result, the slowest took {slowest:?}, peak {} kB",
+        "{count} builds of mutated files, {successes} with a result, the slowest took {slowest:?}, peak {} kB",
         peak_kilobytes()
     );
     assert!(slowest < Duration::from_secs(5), "a build took {slowest:?}");
     assert!(peak_kilobytes() < 1_000_000, "memory is not bounded");
 }
 
-/// The processor time this thread has spent, which a busy machine does not change; the clock where it cannot be read.
-fn spent() -> Duration {
+/// Returns the CPU time of this thread, which does not depend on the machine's load. Uses wall time without `/proc`.
+fn cpu_time() -> Duration {
     static START: LazyLock<Instant> = LazyLock::new(Instant::now);
     let clock = START.elapsed();
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap_or_default();
     text.split(' ').next().and_then(|word| word.parse().ok()).map_or(clock, Duration::from_nanos)
 }
 
-/// The most memory the process held.
+/// Returns the peak resident memory of the process, or 0 without `/proc`.
 fn peak_kilobytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find(|line| line.starts_with("VmHWM"));
     line.and_then(|line| line.split_whitespace().nth(1)?.parse().ok()).unwrap_or(0)
 }
 
-/// A small object.
 const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata: {name: a}\nspec: {b: 1}\n";
 
-/// Mappings whose aliases multiply `levels` times.
-fn laughs(levels: usize) -> String {
-    (1..=levels).fold("a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned(), |text, at| {
-        let list = vec![format!("*a{}", at - 1); 9].join(", ");
-        format!("{text}a{at}: &a{at} [{list}]\n")
+/// Returns a "billion laughs" document: each of the `levels` lists has nine aliases of the previous one.
+fn alias_bomb(levels: usize) -> String {
+    (1..=levels).fold("a0: &a0 [x, x, x, x, x, x, x, x, x]\n".to_owned(), |text, index| {
+        let list = vec![format!("*a{}", index - 1); 9].join(", ");
+        format!("{text}a{index}: &a{index} [{list}]\n")
     })
 }
 
-/// `count` documents, each with aliases that stay below the limit of one document.
-fn many_laughs(count: usize) -> String {
-    let documents: Vec<String> =
-        (0..count).map(|at| format!("apiVersion: v1\nkind: A\nmetadata: {{name: a{at}}}\n{}", laughs(4))).collect();
+/// Returns `count` alias bombs, each small enough to stay below the limit for one document.
+fn many_alias_bombs(count: usize) -> String {
+    let documents: Vec<String> = (0..count)
+        .map(|index| format!("apiVersion: v1\nkind: A\nmetadata: {{name: a{index}}}\n{}", alias_bomb(4)))
+        .collect();
     documents.join("---\n")
 }
 
-/// Builds a kustomization with a file `f` and folders `b0` to `b199` that all name it; gives what is said about it.
-fn said(kustomization: &str, file: &str) -> String {
+/// Builds a kustomization, and returns the error or the number of objects.
+///
+/// The kustomization can load `file` directly as `f`, or through each of the overlays `b0` to `b199`.
+fn build_outcome(kustomization: &str, file: &str) -> String {
     let mut files = BTreeMap::from([
         ("kustomization.yaml".to_owned(), kustomization.as_bytes().to_vec()),
         ("f".to_owned(), file.as_bytes().to_vec()),
         ("base/kustomization.yaml".to_owned(), b"resources: [f]".to_vec()),
         ("base/f".to_owned(), file.as_bytes().to_vec()),
     ]);
-    for at in 0..200 {
-        let text = format!("namePrefix: p{at}-\nresources: [../base]");
-        files.insert(format!("b{at}/kustomization.yaml"), text.into_bytes());
+    for index in 0..200 {
+        let text = format!("namePrefix: p{index}-\nresources: [../base]");
+        files.insert(format!("b{index}/kustomization.yaml"), text.into_bytes());
     }
-    let start = spent();
+    let start = cpu_time();
     let built = build(&Memory(files), "", &Options::default(), &Cache::new());
-    let took = spent().saturating_sub(start);
-    assert!(took < Duration::from_secs(20), "it took {took:?}");
+    let elapsed = cpu_time().saturating_sub(start);
+    assert!(elapsed < Duration::from_secs(20), "it took {elapsed:?}");
     built.map_or_else(|error| format!("{error:?}"), |built| format!("{} objects", built.objects.len()))
 }
 
 #[test]
 #[expect(clippy::too_many_lines, clippy::format_collect, reason = "a table of cases and their small inputs")]
-fn hostile_input_meets_limits() {
+fn oversized_input_is_stopped_by_a_limit() {
     let deep =
         format!("apiVersion: v1\nkind: A\nmetadata: {{name: a}}\nspec: {}{}\n", "[".repeat(50_000), "]".repeat(50_000));
-    let copy = |at| format!("{{\"op\": \"copy\", \"from\": \"/spec\", \"path\": \"/spec/a{at}\"}}");
+    let copy = |index| format!("{{\"op\": \"copy\", \"from\": \"/spec\", \"path\": \"/spec/a{index}\"}}");
     let copies = (0..60).map(copy).collect::<Vec<_>>().join(",");
     let patched = |patch: &str| format!("resources: [f]\npatches: [{{target: {{kind: A}}, patch: '{patch}'}}]");
-    let folders: Vec<String> = (0..200).map(|at| format!("b{at}")).collect();
-    let labels: String = (0..2000).map(|at| format!("l{at}: x\n    ")).collect();
-    let objects: Vec<String> = (0..2000).map(|at| OBJECT.replace("name: a", &format!("name: a{at}"))).collect();
-    let inline = format!("patches:\n- target: {{kind: A}}\n  patch: |\n    {}", many_laughs(1).replace('\n', "\n    "));
-    for (kustomization, file, wanted) in [
+    let folders: Vec<String> = (0..200).map(|index| format!("b{index}")).collect();
+    let labels: String = (0..2000).map(|index| format!("l{index}: x\n    ")).collect();
+    let objects: Vec<String> = (0..2000).map(|index| OBJECT.replace("name: a", &format!("name: a{index}"))).collect();
+    let inline =
+        format!("patches:\n- target: {{kind: A}}\n  patch: |\n    {}", many_alias_bombs(1).replace('\n', "\n    "));
+    for (kustomization, file, expected) in [
         (
             "resources: [f]".to_owned(),
-            format!("apiVersion: v1\nkind: A\nmetadata: {{name: a}}\n{}", laughs(11)),
+            format!("apiVersion: v1\nkind: A\nmetadata: {{name: a}}\n{}", alias_bomb(11)),
             "Limit { file: \"f\", limit: \"500000 nodes from aliases\" }",
         ),
-        ("resources: [f]".to_owned(), many_laughs(200), "Limit { file: \"f\", limit: \"8000000 nodes in one build\" }"),
+        (
+            "resources: [f]".to_owned(),
+            many_alias_bombs(200),
+            "Limit { file: \"f\", limit: \"8000000 nodes in one build\" }",
+        ),
         (
             format!("resources: [{}]", folders.join(", ")),
-            many_laughs(1),
+            many_alias_bombs(1),
             "Limit { file: \"base/f\", limit: \"8000000 nodes in one build\" }",
         ),
         (
@@ -270,7 +247,10 @@ fn hostile_input_meets_limits() {
         ),
         (
             "configurations: [f]".to_owned(),
-            format!("namePrefix:\n{}", (0..25_000).map(|at| format!("- {{path: spec/p{at}}}\n")).collect::<String>()),
+            format!(
+                "namePrefix:\n{}",
+                (0..25_000).map(|index| format!("- {{path: spec/p{index}}}\n")).collect::<String>()
+            ),
             "Limit { file: \"f\", limit: \"8000000 nodes in one build\" }",
         ),
         (
@@ -279,7 +259,7 @@ fn hostile_input_meets_limits() {
             "Invalid { file: \".\", reason: \"the path `../../..` leaves the tree\" }",
         ),
     ] {
-        assert_eq!(said(&kustomization, &file), wanted, "{kustomization:.200}");
+        assert_eq!(build_outcome(&kustomization, &file), expected, "{kustomization:.200}");
     }
     assert!(peak_kilobytes() < 1_500_000, "memory is not bounded: {} kB", peak_kilobytes());
 }

@@ -1,0 +1,216 @@
+//! Runs `leeward propose` on generated repositories whose roots share files.
+//!
+//! They have bases that are also deployed, components used twice, roots that include other roots, broken roots, and
+//! Flux objects for another repository. Every root that built before must still build, and only the clusters in the
+//! commit's `Leeward-Clusters` trailer may change.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+
+use serde_json::Value;
+
+use crate::properties::proposal::leeward_branches;
+use crate::properties::{case_count, for_each_seed, run_hint};
+use crate::reference_build::{BuildResult, try_build_root};
+use crate::support::random::Random;
+use crate::support::repo::{Run, TestRepo};
+
+/// The command, without the flags that select clusters.
+const PROPOSE: [&str; 13] = [
+    "propose",
+    "--base",
+    "main",
+    "--storage",
+    "minio-a",
+    "--to",
+    "minio-b",
+    "--endpoint",
+    "https://minio-b.example:9000",
+    "--bucket",
+    "dr",
+    "--credentials-secret",
+    "minio-b-keys",
+];
+
+struct SharedRootsCase {
+    files: BTreeMap<String, String>,
+    /// The folders that Flux deploys or, without Flux objects, the folders that no kustomization includes.
+    roots: Vec<String>,
+    /// The root whose cluster is selected with `--cluster`, or `None` for `--all`.
+    selected_root: Option<String>,
+}
+
+fn cluster_manifest(name: &str) -> String {
+    format!(
+        "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {{name: {name}, namespace: db}}\nspec:\n  \
+         crVersion: 1.19.0\n  backup:\n    storages:\n      minio-a:\n        type: s3\n        s3: {{bucket: {name}, \
+         credentialsSecret: a, endpointUrl: 'https://minio-a.example:9000'}}\n    schedule:\n    - {{name: daily, \
+         schedule: '0 3 * * *', keep: 5, storageName: minio-a}}\n    pitr: {{enabled: true, storageName: minio-a}}\n"
+    )
+}
+
+fn flux_kustomization(name: &str, path: Option<&str>, source: &str) -> String {
+    let path = path.map(|path| format!("path: ./{path}, ")).unwrap_or_default();
+    format!(
+        "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {{name: {name}, namespace: flux-system}}\n\
+         spec: {{interval: 10m, {path}prune: true, sourceRef: {{kind: GitRepository, name: {source}}}}}\n"
+    )
+}
+
+/// Returns a `GitRepository` with another URL, and a Flux Kustomization that deploys `path` from it.
+fn deploy_from_other_repository(path: Option<&str>) -> String {
+    let source = "apiVersion: source.toolkit.fluxcd.io/v1\nkind: GitRepository\nmetadata: {name: crds, namespace: \
+                  flux-system}\nspec: {interval: 1h, url: 'https://git.example/crds.git'}\n---\n";
+    format!("{source}{}", flux_kustomization("crds", path, "crds"))
+}
+
+fn generate_case(seed: u64) -> SharedRootsCase {
+    let mut random = Random::new(seed);
+    let mut files = BTreeMap::from([
+        ("base/cr.yaml".to_owned(), cluster_manifest("wiki")),
+        ("base/kustomization.yaml".to_owned(), "resources:\n- cr.yaml\n".to_owned()),
+        ("components/mysql/cr.yaml".to_owned(), cluster_manifest("shop")),
+        (
+            "components/mysql/kustomization.yaml".to_owned(),
+            "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nresources:\n- cr.yaml\n".to_owned(),
+        ),
+    ]);
+    let has_owners = !random.one_in(4);
+    let mut folders: Vec<String> = Vec::new();
+    let mut included: Vec<String> = Vec::new();
+    for number in 0..2 + random.below(3) {
+        let folder = format!("{}/r{number}", random.pick(&["apps", "clusters"]));
+        let mut text = String::new();
+        match (random.below(5), folders.last().cloned()) {
+            (0, Some(other)) => {
+                writeln!(text, "resources:\n- ../../{other}").unwrap();
+                included.push(other);
+            }
+            (1, _) => text.push_str("components:\n- ../../components/mysql\n"),
+            (2, _) => {
+                files.insert(format!("{folder}/cr.yaml"), cluster_manifest(&format!("own{number}")));
+                text.push_str("resources:\n- cr.yaml\n");
+            }
+            _ => {
+                text.push_str("resources:\n- ../../base\n");
+                included.push("base".to_owned());
+            }
+        }
+        text.push_str(random.pick(&["", "", "namespace: other\n", "namePrefix: eu-\n"]));
+        files.insert(format!("{folder}/kustomization.yaml"), text);
+        folders.push(folder);
+    }
+    if random.one_in(2) || !included.contains(&"base".to_owned()) {
+        folders.push("base".to_owned());
+    }
+    if random.one_in(3) {
+        let base = random.pick(&["", "- ../../base\n"]);
+        files.insert("apps/broken/kustomization.yaml".to_owned(), format!("resources:\n{base}- missing.yaml\n"));
+        files.insert("flux/broken.yaml".to_owned(), flux_kustomization("broken", Some("apps/broken"), "flux-system"));
+    }
+    if random.one_in(2) {
+        files.insert(
+            "flux/crds.yaml".to_owned(),
+            deploy_from_other_repository(random.pick(&[None, Some("components/mysql"), Some("deploy")])),
+        );
+    }
+    let mut roots: Vec<String> = folders.iter().filter(|folder| !included.contains(folder)).cloned().collect();
+    if has_owners {
+        for folder in &folders {
+            let name = folder.replace('/', "-");
+            files.insert(format!("flux/{name}.yaml"), flux_kustomization(&name, Some(folder), "flux-system"));
+        }
+        roots.clone_from(&folders);
+    }
+    let selected_root = if random.one_in(3) { None } else { Some(roots[random.below(roots.len())].clone()) };
+    SharedRootsCase { files, roots, selected_root }
+}
+
+/// Proposes a failover and checks the commit. Returns false if the selected root is broken, so there is nothing to check.
+fn check_case(case: &SharedRootsCase) -> bool {
+    let repo = TestRepo::empty();
+    case.files.iter().for_each(|(path, text)| repo.write(path, text));
+    repo.git(&["remote", "add", "origin", "https://git.example/infra.git"]);
+    let base = repo.commit("first");
+    let before = build_roots(&repo, &base, case);
+
+    let selection = match &case.selected_root {
+        None => vec!["--all".to_owned()],
+        Some(root) => {
+            let Ok(objects) = &before[root] else { return false };
+            let cluster = objects.values().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap();
+            vec!["--cluster".to_owned(), format!("{root}:{}", cluster["metadata"]["name"].as_str().unwrap())]
+        }
+    };
+    let args: Vec<&str> = PROPOSE.into_iter().chain(selection.iter().map(String::as_str)).collect();
+    let mut run = repo.leeward(&args);
+
+    // After a refusal, at most three hints must lead to a commit.
+    for _ in 0..3 {
+        let Some(hint) = suggested_retry(&run) else { break };
+        assert!(leeward_branches(&repo).is_empty(), "refused and committed: {run:?}");
+        let next = run_hint(&repo, &hint);
+        assert_ne!(next.stderr, run.stderr, "`{hint}` fails with the error that suggested it");
+        run = next;
+    }
+    println!("{selection:?}: {} {}", run.code, run.stderr);
+
+    let [(_, tip)] = leeward_branches(&repo).try_into().unwrap_or_else(|_| panic!("no commit: {run:?}"));
+    let after = build_roots(&repo, &tip, case);
+    let trailer = repo.git(&["log", "-1", "--format=%(trailers:key=Leeward-Clusters,valueonly)", &tip]);
+    let listed: Vec<&str> = trailer.split_whitespace().collect();
+    assert_only_listed_clusters_changed(&before, &after, &listed);
+    true
+}
+
+/// Also asserts that each listed cluster has changed, and has a bucket path of its own.
+fn assert_only_listed_clusters_changed(
+    before: &BTreeMap<String, BuildResult>,
+    after: &BTreeMap<String, BuildResult>,
+    listed: &[&str],
+) {
+    let mut buckets: BTreeMap<String, String> = BTreeMap::new();
+    for (root, old_objects) in before {
+        let Ok(old_objects) = old_objects else { continue };
+        let new_objects = after[root].as_ref().unwrap_or_else(|error| panic!("`{root}` builds no more: {error}"));
+        assert!(old_objects.keys().eq(new_objects.keys()), "objects of `{root}` came or went");
+        for (key, object) in old_objects {
+            let text = |field: &str| object["metadata"][field].as_str().unwrap_or("-").to_owned();
+            let id = format!("{root}:{}/{}", text("namespace"), text("name"));
+            assert_eq!(*object != new_objects[key], listed.contains(&id.as_str()), "{id} of {listed:?}");
+            if *object != new_objects[key] {
+                let other = buckets.insert(target_bucket(&new_objects[key]), id.clone());
+                assert_eq!(other, None, "{id} shares its location");
+            }
+        }
+    }
+    assert_eq!(buckets.len(), listed.len(), "{listed:?} are named, {buckets:?} changed");
+}
+
+fn build_roots(repo: &TestRepo, revision: &str, case: &SharedRootsCase) -> BTreeMap<String, BuildResult> {
+    case.roots.iter().map(|root| (root.clone(), try_build_root(repo, revision, root))).collect()
+}
+
+/// Returns the `leeward propose` command in the hint of a refusal.
+fn suggested_retry(run: &Run) -> Option<String> {
+    let hint = run.stderr.lines().find_map(|line| line.strip_prefix("hint: "))?;
+    (run.code == 3 && hint.starts_with("leeward propose ")).then(|| hint.to_owned())
+}
+
+/// Returns the bucket path of the first schedule, and asserts that it is on the target endpoint.
+fn target_bucket(cluster: &Value) -> String {
+    let backup = &cluster["spec"]["backup"];
+    let storage = backup["schedule"][0]["storageName"].as_str().unwrap();
+    let s3 = &backup["storages"][storage]["s3"];
+    assert_eq!(s3["endpointUrl"], "https://minio-b.example:9000", "{backup}");
+    s3["bucket"].as_str().unwrap().to_owned()
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn only_listed_clusters_change_when_roots_share_files() {
+    let mut accepted = 0;
+    let total = for_each_seed(0..case_count(), |seed| accepted += u64::from(check_case(&generate_case(seed))));
+
+    assert!(total == 1 || accepted * 2 > total, "{accepted} of {total} accepted");
+}

@@ -1,0 +1,145 @@
+//! Creates a GitOps repository around the sample cluster of an operator version.
+//!
+//! A patch adds two storages on the endpoint that fails (`minio-a` and `minio-a-binlogs`) and a healthy one (`archive`).
+//! The schedules `daily` and `weekly` write to `minio-a`, and `monthly` writes to `archive`.
+
+use crate::support::repo::TestRepo;
+use crate::versions::samples::{ClusterCrd, minor_version, read_sample};
+use crate::versions::templates::{BACKUP, CONFIG, CREDENTIALS, FLEET, KUSTOMIZATION};
+
+/// The folder that is deployed.
+pub(crate) const ROOT: &str = "clusters/prod/pxc";
+pub(crate) const FAILED_ENDPOINT: &str = "https://minio.a.example:9000";
+
+/// When the weekly schedule starts, relative to the daily one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WeeklyStart {
+    SameMinute,
+    HalfHourLater,
+}
+
+/// Whether point-in-time recovery is on before the incident.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PitrState {
+    On,
+    Off,
+}
+
+/// How the storage `archive` is configured.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ArchiveKind {
+    /// With an endpoint and a Secret.
+    Server,
+    /// Amazon S3 with a Secret. It needs no endpoint.
+    Amazon,
+    /// Amazon S3 with the node's IAM role instead of a Secret.
+    Role,
+}
+
+/// The field that sets how many backups a schedule keeps.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RetentionField {
+    Keep,
+    /// Available since operator 1.18.
+    Retention,
+}
+
+/// The value of `spec.crVersion`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum CrVersion {
+    /// Unchanged from the sample.
+    Sample,
+    Unset,
+    Is(&'static str),
+}
+
+/// The settings from which a test repository is created.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct RepoSpec {
+    /// The operator version whose sample cluster is the base.
+    pub(crate) sample: &'static str,
+    /// The part of the cluster's `apiVersion` after the group.
+    pub(crate) api_version: &'static str,
+    pub(crate) cr_version: CrVersion,
+    /// `operatorVersion` in `leeward.yaml`.
+    pub(crate) operator: Option<&'static str>,
+    pub(crate) weekly_start: WeeklyStart,
+    pub(crate) pitr: PitrState,
+    pub(crate) archive: ArchiveKind,
+    pub(crate) retention_field: RetentionField,
+    /// The value of `--activation` for each run.
+    pub(crate) activation: &'static str,
+    /// Whether the target `minio-b` has a private CA.
+    pub(crate) has_ca: bool,
+}
+
+impl RepoSpec {
+    /// Returns the default settings, which use the newest fields that the version supports.
+    pub(crate) fn new(sample: &'static str) -> Self {
+        Self {
+            sample,
+            api_version: "v1",
+            cr_version: CrVersion::Sample,
+            operator: None,
+            weekly_start: WeeklyStart::SameMinute,
+            pitr: PitrState::On,
+            archive: ArchiveKind::Server,
+            activation: "auto",
+            retention_field: if minor_version(sample) <= 17 { RetentionField::Keep } else { RetentionField::Retention },
+            has_ca: minor_version(sample) >= 19,
+        }
+    }
+
+    pub(crate) fn create(&self) -> TestRepo {
+        let repo = TestRepo::empty();
+        let crd = ClusterCrd::load(self.sample);
+        let sample = crd.prune(&read_sample(self.sample));
+        let sample = sample.replace("pxc.percona.com/v1\n", &format!("pxc.percona.com/{}\n", self.api_version));
+
+        repo.write("base/pxc/cr.yaml", &sample);
+        repo.write("base/pxc/kustomization.yaml", "resources:\n- cr.yaml\n");
+        repo.write(&format!("{ROOT}/kustomization.yaml"), KUSTOMIZATION);
+        repo.write("fleet/pxc/kustomization.yaml", FLEET);
+        repo.write("fleet/pxc/credentials.yaml", CREDENTIALS);
+        repo.write("fleet/pxc/backup.yaml", &crd.prune(&self.render_backup_patch()));
+        repo.write("leeward.yaml", &self.render_config());
+        repo.commit("first");
+        repo
+    }
+
+    /// Returns the patch that gives the sample its storages and schedules.
+    fn render_backup_patch(&self) -> String {
+        let retention = |count: u32, delete: bool| match self.retention_field {
+            RetentionField::Keep => format!("keep: {count}"),
+            RetentionField::Retention => {
+                format!("retention: {{type: count, count: {count}, deleteFromStorage: {delete}}}")
+            }
+        };
+        let cr_version = match self.cr_version {
+            CrVersion::Sample => String::new(),
+            CrVersion::Unset => "  crVersion: null\n".to_owned(),
+            CrVersion::Is(version) => format!("  crVersion: {version}\n"),
+        };
+        let archive = match self.archive {
+            ArchiveKind::Server => "endpointUrl: https://s3.archive.example, credentialsSecret: archive-credentials, ",
+            ArchiveKind::Amazon => "credentialsSecret: archive-credentials, ",
+            ArchiveKind::Role => "",
+        };
+        let text = BACKUP
+            .replace("ARCHIVE, ", archive)
+            .replace("API", self.api_version)
+            .replace("  CR_VERSION\n", &cr_version)
+            .replace("FAILED", FAILED_ENDPOINT)
+            .replace("WEEKLY", if self.weekly_start == WeeklyStart::SameMinute { "0 0 * * 6" } else { "30 0 * * 6" })
+            .replace("ENABLED", if self.pitr == PitrState::On { "true" } else { "false" });
+        text.replace("KEEPS_7", &retention(7, true))
+            .replace("KEEPS_4", &retention(4, false))
+            .replace("KEEPS_12", &retention(12, true))
+    }
+
+    fn render_config(&self) -> String {
+        let operator = self.operator.map(|version| format!("    operatorVersion: {version}\n")).unwrap_or_default();
+        let ca = if self.has_ca { "    ca: {secret: minio-b-ca, key: ca.crt}\n" } else { "" };
+        CONFIG.replace("    CA\n", ca).replace("    OPERATOR\n", &operator)
+    }
+}
