@@ -46,6 +46,13 @@ pub(crate) fn pin_environment(command: &mut Command) -> &mut Command {
     ])
 }
 
+/// Removes the author and committer that [`pin_environment`] sets, so that Git's configuration decides.
+pub(crate) fn remove_identity(command: &mut Command) {
+    for name in ["GIT_AUTHOR_NAME", "GIT_AUTHOR_EMAIL", "GIT_COMMITTER_NAME", "GIT_COMMITTER_EMAIL"] {
+        command.env_remove(name);
+    }
+}
+
 /// Runs a command with `input` on stdin and captures its output.
 pub(crate) fn output_with_input(command: &mut Command, input: &[u8]) -> Output {
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();

@@ -3,14 +3,17 @@
 #![allow(dead_code, reason = "each test binary uses a part of this module")]
 
 pub(crate) mod action;
+pub(crate) mod colleague;
 pub(crate) mod data;
 pub(crate) mod fields;
 pub(crate) mod git;
+pub(crate) mod git_http;
 pub(crate) mod gitops;
 pub(crate) mod http;
 pub(crate) mod json;
 pub(crate) mod kube_api;
 pub(crate) mod kustomize_input;
+pub(crate) mod leaks;
 pub(crate) mod merged_incident;
 pub(crate) mod random;
 pub(crate) mod refusal;

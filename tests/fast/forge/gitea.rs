@@ -1,21 +1,23 @@
-//! Gitea's own ways: every request of a run in order, labels by number, drafts by title, what is over found by base.
+//! Tests the requests that the client sends to Gitea, which takes labels by id and marks drafts in the title.
 
 use leeward::forge::{Draft, Kind, Past};
 use serde_json::json;
 
-use crate::forge::model::World;
-use crate::forge::setting::{draft, marker, parts};
+use crate::forge::fake::FakeForge;
+use crate::forge::fake::state::StoredPull;
+use crate::forge::fixture::{marker, preview_parts, sample_draft};
 
 #[test]
-fn a_first_run_asks_this_in_this_order() {
-    let world = World::new(Kind::Gitea);
-    let wanted = Draft { reviewers: vec!["ann".to_owned()], is_draft: true, ..draft() };
-    let forge = world.forge();
-    let kept = forge.keep(&wanted, &marker(), Past::default()).unwrap();
-    forge.comment(kept.pull.number, "preview", &parts(&["one"])).unwrap();
+fn the_first_run_sends_these_requests_in_order() {
+    let fake = FakeForge::new(Kind::Gitea);
+    let draft = Draft { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
+    let client = fake.client();
+
+    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
+    client.comment(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
     let repo = "/api/v1/repos/o/r";
     assert_eq!(
-        world.server.lines(),
+        fake.server.request_lines(),
         [
             "GET /api/v1/user".to_owned(),
             format!("GET {repo}/pulls"),
@@ -33,40 +35,38 @@ fn a_first_run_asks_this_in_this_order() {
             format!("GET {repo}/issues/102/comments"),
         ]
     );
-    let asked = world.server.asked();
+
+    let requests = fake.server.requests();
     assert_eq!(
-        asked[5].json(),
+        requests[5].json(),
         json!({"name": "leeward/protect", "color": "#0e8a8a", "description": "set by leeward"})
     );
-    assert_eq!(asked[8].json()["title"], json!(format!("WIP: {}", draft().title)));
-    assert_eq!(asked[8].json()["labels"], json!([101]));
-    assert_eq!(asked[10].json(), json!({"reviewers": ["ann"], "team_reviewers": []}));
-    world.shop();
+    assert_eq!(requests[8].json()["title"], json!(format!("WIP: {}", sample_draft().title)));
+    assert_eq!(requests[8].json()["labels"], json!([101]));
+    assert_eq!(requests[10].json(), json!({"reviewers": ["ann"], "team_reviewers": []}));
+    fake.assert_requests_were_valid();
 }
 
 #[test]
-fn of_two_labels_of_one_name_the_oldest_is_used_on_whatever_page_it_is() {
-    let world = World::new(Kind::Gitea);
+fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
+    let fake = FakeForge::new(Kind::Gitea);
     let names = ["other", "more", "leeward/protect", "leeward/protect"];
-    world.change(|shop| shop.labels.extend((1..).zip(names.map(str::to_owned))));
-    world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
+    fake.edit(|state| state.labels.extend((1..).zip(names.map(str::to_owned))));
+    fake.open_or_update(&sample_draft()).unwrap();
     let sent =
-        world.server.asked().into_iter().find(|request| request.line() == "POST /api/v1/repos/o/r/pulls").unwrap();
+        fake.server.requests().into_iter().find(|request| request.line() == "POST /api/v1/repos/o/r/pulls").unwrap();
     assert_eq!(sent.json()["labels"], json!([3]));
 }
 
 #[test]
-fn a_rerun_reads_what_is_open_alone() {
-    let world = World::new(Kind::Gitea);
-    world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-    world.change(|shop| {
-        let old = (1..50).map(|number| crate::forge::model::Pull {
-            is_open: false,
-            ..crate::forge::model::pull(number, "ann", "x", "")
-        });
-        shop.pulls.splice(0..0, old.collect::<Vec<_>>());
+fn a_rerun_lists_only_open_pull_requests() {
+    let fake = FakeForge::new(Kind::Gitea);
+    fake.open_or_update(&sample_draft()).unwrap();
+    fake.edit(|state| {
+        let old = (1..50).map(|number| StoredPull { is_open: false, ..StoredPull::new(number, "ann", "x", "") });
+        state.pulls.splice(0..0, old.collect::<Vec<_>>());
     });
-    world.server.forget();
-    world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-    assert_eq!(world.server.lines(), ["GET /api/v1/user", "GET /api/v1/repos/o/r/pulls"]);
+    fake.server.clear_requests();
+    fake.open_or_update(&sample_draft()).unwrap();
+    assert_eq!(fake.server.request_lines(), ["GET /api/v1/user", "GET /api/v1/repos/o/r/pulls"]);
 }

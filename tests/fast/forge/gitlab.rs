@@ -1,21 +1,22 @@
-//! GitLab's own ways: every request of a run in order, drafts by title, reviewers by number, no commands.
+//! Tests the requests that the client sends to GitLab, which takes reviewers by id and marks drafts in the title.
 
 use leeward::forge::{Draft, Kind, Past};
 use serde_json::json;
 
-use crate::forge::model::World;
-use crate::forge::setting::{HEAD, draft, marker, parts};
+use crate::forge::fake::FakeForge;
+use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_draft};
 
 #[test]
-fn a_first_run_asks_this_in_this_order() {
-    let world = World::new(Kind::GitLab);
-    let wanted = Draft { reviewers: vec!["ann".to_owned()], is_draft: true, ..draft() };
-    let forge = world.forge();
-    let kept = forge.keep(&wanted, &marker(), Past::default()).unwrap();
-    forge.comment(kept.pull.number, "preview", &parts(&["one"])).unwrap();
+fn the_first_run_sends_these_requests_in_order() {
+    let fake = FakeForge::new(Kind::GitLab);
+    let draft = Draft { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
+    let client = fake.client();
+
+    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
+    client.comment(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
     let merge_requests = "/api/v4/projects/g%2Fs%2Fr/merge_requests";
     assert_eq!(
-        world.server.lines(),
+        fake.server.request_lines(),
         [
             "GET /api/v4/user".to_owned(),
             format!("GET {merge_requests}"),
@@ -28,38 +29,43 @@ fn a_first_run_asks_this_in_this_order() {
             format!("GET {merge_requests}/101/notes"),
         ]
     );
-    let asked = world.server.asked();
-    let sent = asked[2].json();
-    assert_eq!(sent["title"], json!(format!("Draft: {}", draft().title)));
-    assert_eq!((&sent["source_branch"], &sent["target_branch"]), (&json!(HEAD), &json!("main")));
+
+    let requests = fake.server.requests();
+    let sent = requests[2].json();
+    assert_eq!(sent["title"], json!(format!("Draft: {}", sample_draft().title)));
+    assert_eq!(&sent["source_branch"], &json!(BRANCH));
+    assert_eq!(&sent["target_branch"], &json!("main"));
     assert_eq!(sent["labels"], "leeward/protect");
-    assert_eq!(asked[5].json(), json!({"reviewer_ids": [1003]}));
-    assert!(asked.iter().all(|request| !request.headers.contains_key("authorization")));
-    world.shop();
+    assert_eq!(requests[5].json(), json!({"reviewer_ids": [1003]}));
+    assert!(requests.iter().all(|request| !request.headers.contains_key("authorization")));
+    fake.assert_requests_were_valid();
 }
 
+/// GitLab executes a line such as `/merge` unless it is escaped or inside a code block.
 #[test]
-fn no_line_is_sent_that_is_a_command() {
-    let world = World::new(Kind::GitLab);
+fn quick_actions_are_escaped() {
+    let fake = FakeForge::new(Kind::GitLab);
     let text = "said:\n/merge\n\n```\n/srv/data\n```";
-    let forge = world.forge();
-    let wanted = Draft { body: text.to_owned(), ..draft() };
-    let kept = forge.keep(&wanted, &marker(), Past::default()).unwrap();
-    forge.comment(kept.pull.number, "preview", &parts(&[text])).unwrap();
-    assert!(world.pull().body.contains("\n\\/merge\n\n```\n/srv/data\n```"));
-    assert!(world.shop().notes[0].body.ends_with("\n\\/merge\n\n```\n/srv/data\n```"));
-    world.writes();
-    forge.keep(&wanted, &marker(), Past::default()).unwrap();
-    forge.comment(kept.pull.number, "preview", &parts(&[text])).unwrap();
-    assert_eq!(world.writes(), [""; 0]);
+    let client = fake.client();
+    let draft = Draft { body: text.to_owned(), ..sample_draft() };
+
+    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
+    client.comment(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
+    assert!(fake.only_pull().body.contains("\n\\/merge\n\n```\n/srv/data\n```"));
+    assert!(fake.state().comments[0].body.ends_with("\n\\/merge\n\n```\n/srv/data\n```"));
+
+    fake.server.clear_requests();
+    client.keep(&draft, &marker(), Past::default()).unwrap();
+    client.comment(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
+    fake.assert_no_writes();
 }
 
 #[test]
-fn reviewers_that_people_asked_stay_beside_ours() {
-    let world = World::new(Kind::GitLab);
-    world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-    world.change(|shop| shop.pulls[0].reviewers.push("carla".to_owned()));
-    let asking = Draft { reviewers: vec!["ann".to_owned()], ..draft() };
-    world.forge().keep(&asking, &marker(), Past::default()).unwrap();
-    assert_eq!(world.pull().reviewers, ["1005", "1003"]);
+fn manually_added_reviewers_are_kept() {
+    let fake = FakeForge::new(Kind::GitLab);
+    fake.open_or_update(&sample_draft()).unwrap();
+    fake.edit(|state| state.pulls[0].reviewers.push("carla".to_owned()));
+    let with_reviewers = Draft { reviewers: vec!["ann".to_owned()], ..sample_draft() };
+    fake.open_or_update(&with_reviewers).unwrap();
+    assert_eq!(fake.only_pull().reviewers, ["1005", "1003"], "the fake's ids of carla and ann");
 }

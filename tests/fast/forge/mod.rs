@@ -1,25 +1,22 @@
-//! The forge room against servers that check every request against the published APIs, and that fail in every way.
-//! Must never reach a real network: everything is on 127.0.0.1.
+//! Tests of the forge adapter, `leeward::forge`, and of the commands that use it. A forge is GitHub, GitLab or Gitea.
+//! All tests run against fake servers on loopback.
 
-mod children;
+mod ci_jobs;
+mod comment_flag;
 mod comments;
-mod failures;
+mod errors;
+mod fake;
+mod fixture;
 mod gitea;
 mod github;
 mod gitlab;
-mod hub;
-mod hygiene;
-mod keeping;
-mod known;
-mod lab;
-mod limits;
-pub(crate) mod model;
-mod pipeline;
-mod program;
+mod hosted_repo;
+mod known_pitfalls;
+mod propose;
+mod pull_requests;
 mod races;
-pub(crate) mod server;
-pub(crate) mod setting;
-pub(crate) mod site;
-mod tea;
+mod rate_limits;
+mod token_in_processes;
+mod token_in_requests;
 mod verbose;
 mod withdraw;

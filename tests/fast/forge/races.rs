@@ -1,205 +1,218 @@
-//! Several at once, and answers that say nothing about what was done: one pull request, one comment, no lost word.
+//! Tests concurrent runs and lost responses. Neither may lead to a duplicate pull request or comment.
 
 use std::thread;
+use std::time::{Duration, Instant};
 
-use leeward::forge::{Did, Kind, Past};
+use leeward::forge::{Did, Draft, Kind, Past};
 use serde_json::json;
 
-use crate::forge::model::{Acts, World, pull};
-use crate::forge::server::{Play, json};
-use crate::forge::setting::{HEAD, draft, marker, parts, told};
+use crate::forge::fake::responses::{error_response, html_response, json_response, truncated_response};
+use crate::forge::fake::state::{DelayedLabels, StoredPull};
+use crate::forge::fake::{FakeForge, endpoints};
+use crate::forge::fixture::{BRANCH, ErrorText, in_parallel, marker, preview_parts, sample_draft};
+use crate::support::http::Response;
 
-/// Returns the line that opens a pull request.
-fn creating(kind: Kind) -> &'static str {
-    match kind {
-        Kind::GitHub => "POST /api/v3/repos/o/r/pulls",
-        Kind::GitLab => "POST /api/v4/projects/g%2Fs%2Fr/merge_requests",
-        Kind::Gitea => "POST /api/v1/repos/o/r/pulls",
-    }
-}
+fn wait_for_first_request(fake: &FakeForge) {
+    let deadline = Instant::now() + Duration::from_secs(20);
+    while fake.server.requests().is_empty() {
+        assert!(Instant::now() < deadline, "no request arrived");
 
-/// Returns the line that comments on pull request 5.
-fn commenting(kind: Kind) -> &'static str {
-    match kind {
-        Kind::GitHub => "POST /api/v3/repos/o/r/issues/5/comments",
-        Kind::GitLab => "POST /api/v4/projects/g%2Fs%2Fr/merge_requests/5/notes",
-        Kind::Gitea => "POST /api/v1/repos/o/r/issues/5/comments",
+        thread::sleep(Duration::from_millis(1));
     }
 }
 
 #[test]
-fn twenty_at_once_leave_one_pull_request_and_one_comment() {
-    for world in World::each() {
+fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
+    for fake in FakeForge::all() {
         let created: usize = thread::scope(|scope| {
             let run = || {
-                let forge = world.forge();
-                let kept = forge.keep(&draft(), &marker(), Past::default()).unwrap();
-                assert_eq!(kept.remarks, []);
-                forge.comment(kept.pull.number, "preview", &parts(&["one", "two"])).unwrap();
-                usize::from(kept.did == Did::Created)
+                let client = fake.client();
+                let result = client.keep(&sample_draft(), &marker(), Past::default()).unwrap();
+                assert_eq!(result.remarks, []);
+
+                client.comment(result.pull.number, "preview", &preview_parts(&["one", "two"])).unwrap();
+                usize::from(result.did == Did::Created)
             };
             let runs: Vec<_> = (0..20).map(|_| scope.spawn(run)).collect();
             runs.into_iter().map(|run| run.join().unwrap()).sum()
         });
         assert_eq!(created, 1);
-        world.pull();
-        let shop = world.shop();
-        assert_eq!(shop.notes.iter().map(|note| note.body.clone()).collect::<Vec<_>>(), parts(&["one", "two"]));
-        assert!(shop.labels.len() <= 1, "{:?}", shop.labels);
+        fake.assert_one_pull();
+
+        let state = fake.state();
+        assert_eq!(
+            state.comments.iter().map(|comment| comment.body.clone()).collect::<Vec<_>>(),
+            preview_parts(&["one", "two"])
+        );
+        assert!(state.labels.len() <= 1, "{:?}", state.labels);
     }
 }
 
 #[test]
-fn a_run_that_did_not_move_the_branch_leaves_the_opening_to_the_one_that_did() {
-    let late = leeward::forge::Draft { is_moved: false, ..draft() };
-    for world in World::each() {
+fn a_run_that_did_not_push_waits_for_another_to_open_the_pull_request() {
+    let follower_draft = Draft { is_moved: false, ..sample_draft() };
+    for fake in FakeForge::all() {
         thread::scope(|scope| {
-            let waits = scope.spawn(|| world.forge().keep(&late, &marker(), Past::default()).unwrap());
-            crate::forge::setting::until(|| !world.server.lines().is_empty());
-            assert_eq!(world.forge().keep(&draft(), &marker(), Past::default()).unwrap().did, Did::Created);
-            assert_ne!(waits.join().unwrap().did, Did::Created);
+            let follower = scope.spawn(|| fake.open_or_update(&follower_draft).unwrap());
+            wait_for_first_request(&fake);
+            assert_eq!(fake.open_or_update(&sample_draft()).unwrap().did, Did::Created);
+            assert_ne!(follower.join().unwrap().did, Did::Created);
         });
-        world.pull();
+        fake.assert_one_pull();
     }
-    // Nobody came: it opens the pull request itself.
-    let world = World::new(Kind::Gitea);
-    assert_eq!(world.forge().keep(&late, &marker(), Past::default()).unwrap().did, Did::Created);
+
+    // If no other run opens the pull request, the waiting run does.
+    let fake = FakeForge::new(Kind::Gitea);
+    assert_eq!(fake.open_or_update(&follower_draft).unwrap().did, Did::Created);
 }
 
 #[test]
 fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
-    let late = leeward::forge::Draft { is_moved: false, ..draft() };
-    // GitHub takes labels only after the pull request.
-    let world = World::new(Kind::GitHub);
-    let draft = leeward::forge::Draft { labels: Vec::new(), ..draft() };
-    assert_eq!(world.forge().keep(&draft, &marker(), Past::default()).unwrap().did, Did::Created);
-    world.writes();
-    world.change(|shop| shop.labelled = Some((1, late.labels.clone())));
-    assert_eq!(world.forge().keep(&late, &marker(), Past::default()).unwrap().did, Did::Nothing);
-    assert_eq!(world.writes(), [""; 0]);
-    // Nobody labels it: a person took them off, or the run that opened it died.
-    world.change(|shop| shop.pulls[0].labels.clear());
-    assert_eq!(world.forge().keep(&late, &marker(), Past::default()).unwrap().did, Did::Updated);
-    assert_eq!(world.pull().labels, late.labels);
+    let follower_draft = Draft { is_moved: false, ..sample_draft() };
+
+    // On GitHub, labels need a separate request after the pull request is created.
+    let fake = FakeForge::new(Kind::GitHub);
+    let unlabelled = Draft { labels: Vec::new(), ..sample_draft() };
+    assert_eq!(fake.open_or_update(&unlabelled).unwrap().did, Did::Created);
+
+    fake.server.clear_requests();
+    fake.edit(|state| {
+        state.delayed_labels = Some(DelayedLabels { after_listings: 1, names: follower_draft.labels.clone() });
+    });
+    assert_eq!(fake.open_or_update(&follower_draft).unwrap().did, Did::Nothing);
+    fake.assert_no_writes();
+
+    // The run adds the labels if they never appear, because a person removed them or the first run crashed.
+    fake.edit(|state| state.pulls[0].labels.clear());
+    assert_eq!(fake.open_or_update(&follower_draft).unwrap().did, Did::Updated);
+    assert_eq!(fake.only_pull().labels, follower_draft.labels);
 }
 
 #[test]
-fn labels_come_with_the_pull_request_where_the_forge_takes_them_at_once() {
+fn gitlab_and_gitea_get_the_labels_with_the_new_pull_request() {
     for kind in [Kind::GitLab, Kind::Gitea] {
-        let world = World::new(kind);
-        world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-        let last = world.writes().pop();
-        assert_eq!(last.as_deref(), Some(creating(kind)));
-        assert_eq!(world.pull().labels, ["leeward/protect"]);
+        let fake = FakeForge::new(kind);
+        fake.open_or_update(&sample_draft()).unwrap();
+        let last = fake.take_writes().pop();
+        assert_eq!(last, Some(endpoints::create_pull(kind)));
+        assert_eq!(fake.only_pull().labels, ["leeward/protect"]);
     }
 }
 
 #[test]
-fn labels_that_may_not_be_given_are_a_remark_and_no_update() {
+fn forbidden_labels_are_neither_an_error_nor_an_update() {
     for (kind, line) in
         [(Kind::GitHub, "POST /api/v3/repos/o/r/labels"), (Kind::Gitea, "POST /api/v1/repos/o/r/labels")]
     {
-        let world = World::new(kind);
-        let denied = || world.instead(line, Acts::No, json(403, &json!({"message": "no rights"})));
-        // Gitea is asked before and after it opens the pull request.
-        (0..2).for_each(|_| denied());
-        let first = world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
+        let fake = FakeForge::new(kind);
+
+        // On Gitea, a run tries to create the label both before and after it opens the pull request.
+        let deny_twice = || {
+            fake.fail_next(line, error_response(403, "no rights"));
+            fake.fail_next(line, error_response(403, "no rights"));
+        };
+
+        deny_twice();
+        let first = fake.open_or_update(&sample_draft()).unwrap();
         assert_eq!((first.did, first.remarks.len()), (Did::Created, 1), "{first:?}");
-        (0..2).for_each(|_| denied());
-        let again = world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-        assert_eq!((again.did, again.remarks.len()), (Did::Nothing, 1), "{again:?}");
+
+        deny_twice();
+        let rerun = fake.open_or_update(&sample_draft()).unwrap();
+        assert_eq!((rerun.did, rerun.remarks.len()), (Did::Nothing, 1), "{rerun:?}");
     }
 }
 
 #[test]
-fn a_token_that_is_wrong_all_of_a_sudden_is_tried_again() {
-    for world in World::each() {
+fn a_401_after_successful_requests_is_retried() {
+    in_parallel(FakeForge::all(), |fake| {
         for _ in 0..2 {
-            world.instead(creating(world.kind), Acts::No, json(401, &json!({"message": "database is closed"})));
+            fake.fail_next(&endpoints::create_pull(fake.kind), error_response(401, "database is closed"));
         }
-        assert_eq!(world.forge().keep(&draft(), &marker(), Past::default()).unwrap().did, Did::Created);
-        world.pull();
-    }
+        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().did, Did::Created);
+        fake.assert_one_pull();
+    });
 }
 
 #[test]
-fn an_answer_that_says_nothing_is_followed_by_a_look() {
-    for world in World::each() {
-        for play in [
-            Play::Hang,
-            Play::CutInBody,
-            json(502, &json!({})),
-            Play::Answer(200, "text/html", String::new(), "<p>".into()),
-        ] {
-            world.change(|shop| shop.pulls.clear());
-            world.instead(creating(world.kind), Acts::Yes, play.clone());
-            let kept = world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-            assert_eq!(kept.did, Did::Created, "{play:?}");
-            world.pull();
-            // It was lost: since none is there, it is asked for again.
-            world.instead(creating(world.kind), Acts::No, play.clone());
-            world.change(|shop| shop.pulls.clear());
-            let kept = world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-            assert_eq!(kept.did, Did::Created, "{play:?}");
-            world.pull();
+fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists() {
+    in_parallel(FakeForge::all(), |fake| {
+        for response in
+            [Response::Disconnect, truncated_response(), json_response(502, &json!({})), html_response(200, "<p>")]
+        {
+            // The forge creates the pull request, but the response is lost.
+            fake.edit(|state| state.pulls.clear());
+            fake.replace_next_response(&endpoints::create_pull(fake.kind), response.clone());
+
+            let result = fake.open_or_update(&sample_draft()).unwrap();
+            assert_eq!(result.did, Did::Created, "{response:?}");
+            fake.assert_one_pull();
+
+            // The request itself is lost, so the client sends it again.
+            fake.fail_next(&endpoints::create_pull(fake.kind), response.clone());
+            fake.edit(|state| state.pulls.clear());
+            let result = fake.open_or_update(&sample_draft()).unwrap();
+            assert_eq!(result.did, Did::Created, "{response:?}");
+            fake.assert_one_pull();
         }
-        // It is always lost.
-        world.change(|shop| shop.pulls.clear());
+
+        // The client gives up after three lost requests.
+        fake.edit(|state| state.pulls.clear());
         for _ in 0..3 {
-            world.instead(creating(world.kind), Acts::No, Play::Hang);
+            fake.fail_next(&endpoints::create_pull(fake.kind), Response::Disconnect);
         }
-        let error = world.forge().keep(&draft(), &marker(), Past::default()).unwrap_err();
-        let (_, fact, _) = told(&error, world.server.port);
-        assert_eq!(fact, "the connection to `HOST:PORT` broke before the answer was complete");
-        assert_eq!(world.shop().pulls.len(), 0);
+        let error = fake.open_or_update(&sample_draft()).unwrap_err();
+        let ErrorText { message, .. } = ErrorText::new(&error, fake.server.port);
+        assert_eq!(message, "the connection to `HOST:PORT` broke before the answer was complete");
+        assert_eq!(fake.state().pulls.len(), 0);
+    });
+}
+
+#[test]
+fn a_comment_whose_response_is_lost_is_not_written_twice() {
+    for fake in FakeForge::all() {
+        fake.replace_next_response(&endpoints::create_comment(fake.kind, 5), json_response(502, &json!({})));
+        fake.client().comment(5, "preview", &preview_parts(&["one"])).unwrap();
+        assert_eq!(fake.state().comments.len(), 1);
     }
 }
 
 #[test]
-fn a_comment_whose_answer_is_lost_is_not_written_twice() {
-    for world in World::each() {
-        world.instead(commenting(world.kind), Acts::Yes, json(502, &json!({})));
-        world.forge().comment(5, "preview", &parts(&["one"])).unwrap();
-        assert_eq!(world.shop().notes.len(), 1);
-    }
-}
-
-#[test]
-fn another_that_appears_between_look_and_creation_is_adopted_or_left_alone() {
-    for world in World::each() {
-        // A person opened one by hand, after leeward looked.
-        let conflict = match world.kind {
-            Kind::GitHub => json(
+fn a_conflict_is_reported_and_the_next_run_finds_the_other_pull_request() {
+    for fake in FakeForge::all() {
+        // A person opens a pull request just after leeward has listed them.
+        let conflict = match fake.kind {
+            Kind::GitHub => json_response(
                 422,
                 &json!({"message": "Validation Failed", "errors": [{"message": "A pull request already exists for o:x."}]}),
             ),
-            _ => json(409, &json!({"message": "already exists"})),
+            _ => error_response(409, "already exists"),
         };
-        world.instead(creating(world.kind), Acts::No, conflict.clone());
-        let error = world.forge().keep(&draft(), &marker(), Past::default()).unwrap_err();
+        fake.fail_next(&endpoints::create_pull(fake.kind), conflict);
+
+        let error = fake.open_or_update(&sample_draft()).unwrap_err();
         assert!(format!("{error:#}").contains("already exists"), "{error:#}");
-        world.change(|shop| shop.pulls.push(pull(7, "ann", HEAD, "mine")));
-        world.writes();
-        assert_eq!(world.forge().keep(&draft(), &marker(), Past::default()).unwrap().pull.number, 7);
-        assert_eq!(world.writes(), [""; 0]);
+
+        fake.edit(|state| state.pulls.push(StoredPull::new(7, "ann", BRANCH, "mine")));
+        fake.server.clear_requests();
+        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().pull.number, 7);
+        fake.assert_no_writes();
     }
 }
 
 #[test]
-fn a_younger_double_of_our_own_making_is_closed() {
-    for world in World::each() {
-        // A forge that allows two: the older one becomes visible only after the creation.
-        world.forge().keep(&draft(), &marker(), Past::default()).unwrap();
-        let older = world.pull();
-        world.change(|shop| shop.pulls[0].is_open = false);
-        let past = Past { open_another: true, ..Past::default() };
-        world.change(|shop| shop.pulls[0].merged = Some("c0ffee".to_owned()));
-        let hidden = crate::forge::model::Pull { number: 50, ..older };
-        let listing = hidden.clone();
-        world.change(|shop| shop.late = Some(listing));
-        let kept = world.forge().keep(&draft(), &marker(), past).unwrap();
-        assert_eq!(kept.pull.number, hidden.number);
-        let open: Vec<u64> = world.shop().pulls.iter().filter(|pull| pull.is_open).map(|pull| pull.number).collect();
-        assert_eq!(open, [hidden.number]);
+fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
+    for fake in FakeForge::all() {
+        // This forge allows duplicates, and lists the older one only after the new one is created.
+        fake.open_or_update(&sample_draft()).unwrap();
+        let older = fake.only_pull();
+        fake.merge_latest_pull("c0ffee");
+        fake.edit(|state| state.hidden_pull = Some(StoredPull { number: 50, ..older }));
+
+        let options = Past { open_another: true, ..Past::default() };
+        let result = fake.client().keep(&sample_draft(), &marker(), options).unwrap();
+        assert_eq!(result.pull.number, 50);
+
+        let open: Vec<u64> = fake.state().pulls.iter().filter(|pull| pull.is_open).map(|pull| pull.number).collect();
+        assert_eq!(open, [50]);
     }
 }

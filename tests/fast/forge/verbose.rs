@@ -1,27 +1,29 @@
-//! `-v` where a proposal goes to a remote and its forge: each call has its line, none of them the token.
+//! Tests the verbose log of `leeward propose --pr`. Each external call logs `[N] CALL` and later `[N] took TIME`.
 
-use crate::forge::setting::CANARY;
-use crate::forge::site::{FAILOVER, Run, Site};
+use crate::forge::fake::endpoints;
+use crate::forge::fixture::CANARY;
+use crate::forge::hosted_repo::{HostedRepo, PROPOSE_PR};
+
+/// Returns the `N` of each log line that starts with `[N] ` and `prefix`.
+fn call_numbers<'a>(log: &'a str, prefix: &str) -> Vec<&'a str> {
+    let entries = log.lines().filter_map(|line| line.strip_prefix('[')?.split_once("] "));
+    entries.filter(|(_, text)| text.starts_with(prefix)).map(|(number, _)| number).collect()
+}
 
 #[test]
-fn each_call_of_a_proposal_has_a_line_and_no_token_is_in_it() {
-    for site in Site::each("each_call_of_a_proposal_has_a_line_and_no_token_is_in_it") {
-        let port = site.world.server.port;
-        let url = format!("http://oauth2:{CANARY}@127.0.0.1:{port}/{}.git", site.project());
-        site.git(&["remote", "set-url", "origin", &url]);
-        // `Run::of` refuses the token in every form in which it is sent.
-        let Run { code, stderr, .. } = site.leeward(&FAILOVER, &[("LEEWARD_VERBOSE", "1")]);
-        assert_eq!(code, Some(0), "{stderr}");
-        let numbers = |word: &str| {
-            let of = |line: &str| {
-                Some(line.strip_prefix('[')?.split_once("] ")?.0.to_owned()).filter(|_| line.contains(word))
-            };
-            stderr.lines().filter_map(of).collect::<Vec<_>>()
-        };
-        let ended = numbers("] took ");
-        for call in ["] git push ", "] git ls-remote ", "] forge `POST ", "] forge `GET ", "] build "] {
-            let begun = numbers(call);
-            assert!(!begun.is_empty() && begun.iter().all(|number| ended.contains(number)), "{call}: {stderr}");
+fn logs_the_start_and_end_of_each_call_without_the_token() {
+    for repo in HostedRepo::on_each_forge() {
+        let port = repo.forge.server.port;
+        let url = format!("http://oauth2:{CANARY}@127.0.0.1:{port}/{}.git", endpoints::project_path(repo.forge.kind));
+        repo.local.git(&["remote", "set-url", "origin", &url]);
+
+        // `HostedRepo::leeward` fails the test if the output contains the token.
+        let log = repo.leeward(&PROPOSE_PR, &[("LEEWARD_VERBOSE", "1")]).success().stderr;
+
+        let ended = call_numbers(&log, "took ");
+        for call in ["git push ", "git ls-remote ", "forge `POST ", "forge `GET ", "build "] {
+            let started = call_numbers(&log, call);
+            assert!(!started.is_empty() && started.iter().all(|number| ended.contains(number)), "{call}: {log}");
         }
     }
 }

@@ -1,146 +1,176 @@
-//! The write that counts: compare-and-swap, locks, work trees, identity.
+//! Tests the step that moves the proposal branch: concurrent updates, lock files, work trees and the committer.
 
 use leeward::failure::Kind;
-use leeward::git::{Draft, Repository, Signing};
+use leeward::git::{Draft, Signing};
 
-use crate::git::fixture::{BRANCH, INCIDENT, MESSAGE, Repo, assert_fails, files, now, propose, usual};
-use crate::git::worker::{command, run};
+use crate::git::child_process::{propose_command, run_child};
+use crate::git::fixture::{
+    BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, file_changes, now, propose, sample_changes, sample_repo,
+};
+use crate::support::repo::TestRepo;
 
-/// Prepares the usual proposal, lets something happen, commits.
-fn commit_after(repo: &Repo, happens: impl FnOnce(&Repository)) -> anyhow::Result<()> {
-    let open = repo.open();
-    let base = open.base(Some("main"))?.commit;
-    let changes = usual();
-    let prepared = open.prepare(&Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })?;
-    happens(&open);
-    open.commit(prepared, MESSAGE, now(), Signing::AsConfigured).map(drop)
+/// Prepares the sample proposal, calls `interfere`, and then tries to commit.
+fn commit_with_interference(repo: &TestRepo, interfere: impl FnOnce()) -> anyhow::Result<()> {
+    let repository = repo.open();
+    let base = repository.base(Some("main"))?.commit;
+    let changes = sample_changes();
+    let prepared = repository.prepare(&Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })?;
+
+    interfere();
+    repository.commit(prepared, MESSAGE, now(), Signing::AsConfigured).map(drop)
 }
 
 #[test]
 fn never_moves_a_branch_that_moved_meanwhile() {
-    let again = Some("run the command again");
-    let repo = Repo::new();
-    let result = commit_after(&repo, |_| drop(repo.git(&["branch", BRANCH, "main"])));
-    assert_fails(result, Kind::Outside, again, &[BRANCH, "moved it in the meantime"]);
-    assert_eq!(repo.id(BRANCH), repo.id("main"), "theirs stays");
+    let retry_hint = Some("run the command again");
+    let repo = sample_repo();
+    let result = commit_with_interference(&repo, || drop(repo.git(&["branch", BRANCH, "main"])));
+    assert_fails(result, Kind::Outside, retry_hint, &[BRANCH, "moved it in the meantime"]);
+    assert_eq!(repo.rev_parse(BRANCH), repo.rev_parse("main"), "the concurrent update is kept");
 
-    propose(&repo.open(), "main", &files(&[("a", Some("a\n"))])).unwrap();
-    let result = commit_after(&repo, |_| drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"])));
-    assert_fails(result, Kind::Outside, again, &["moved it in the meantime"]);
-    assert_eq!(repo.id(BRANCH), repo.id("main"), "theirs stays");
+    propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
+    let result =
+        commit_with_interference(&repo, || drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"])));
+    assert_fails(result, Kind::Outside, retry_hint, &["moved it in the meantime"]);
+    assert_eq!(repo.rev_parse(BRANCH), repo.rev_parse("main"), "the concurrent update is kept");
 
-    propose(&repo.open(), "main", &files(&[("a", Some("a\n"))])).unwrap();
-    let result = commit_after(&repo, |_| drop(repo.git(&["branch", "-D", BRANCH])));
-    assert_fails(result, Kind::Outside, again, &["moved it in the meantime"]);
-    assert!(!repo.try_git(&["rev-parse", "--verify", "-q", BRANCH]).status.success(), "it stays removed");
-    repo.assert_sound();
+    propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
+    let result = commit_with_interference(&repo, || drop(repo.git(&["branch", "-D", BRANCH])));
+    assert_fails(result, Kind::Outside, retry_hint, &["moved it in the meantime"]);
+    assert!(!repo.has_branch(BRANCH), "it stays removed");
+    repo.assert_fsck_passes();
 }
 
 #[test]
 fn moves_a_packed_branch() {
-    let repo = Repo::new();
-    propose(&repo.open(), "main", &files(&[("a", Some("a\n"))])).unwrap();
+    let repo = sample_repo();
+    propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     repo.git(&["pack-refs", "--all"]);
-    let (_, commit) = propose(&repo.open(), "main", &usual()).unwrap();
-    assert_eq!(repo.id(BRANCH), commit.id);
+
+    let (_, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
+    assert_eq!(repo.rev_parse(BRANCH), commit.id);
 }
 
 #[test]
-fn names_a_lock_and_never_removes_it() {
-    let repo = Repo::new();
-    let lock = repo.dir.join(format!(".git/refs/heads/{BRANCH}.lock"));
+fn reports_a_lock_file_and_leaves_it_in_place() {
+    let repo = sample_repo();
+    let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
     std::fs::create_dir_all(lock.parent().unwrap()).unwrap();
     std::fs::write(&lock, "").unwrap();
     let hint = format!("rm {}", lock.display());
+
+    // Signing would fail with another error. The lock must be noticed before the user is asked for a passphrase.
     repo.git(&["config", "commit.gpgsign", "true"]);
     repo.git(&["config", "gpg.program", "/nonexistent/asks-for-a-passphrase"]);
-    let before = repo.snapshot();
+
+    let before = repo.work_tree_snapshot();
     assert_fails(
-        propose(&repo.open(), "main", &usual()),
+        propose(&repo.open(), "main", &sample_changes()),
         Kind::Outside,
         Some(&hint),
         &["locked", lock.to_str().unwrap()],
     );
-    assert!(lock.exists() && before == repo.snapshot());
+    assert!(lock.exists() && before == repo.work_tree_snapshot());
+
     std::fs::remove_file(&lock).unwrap();
     repo.git(&["config", "commit.gpgsign", "false"]);
-    propose(&repo.open(), "main", &usual()).unwrap();
+    propose(&repo.open(), "main", &sample_changes()).unwrap();
 }
 
 #[test]
 fn refuses_a_branch_that_is_checked_out_anywhere() {
-    let repo = Repo::new();
-    propose(&repo.open(), "main", &files(&[("a", Some("a\n"))])).unwrap();
+    let repo = sample_repo();
+    propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     repo.git(&["switch", "-q", BRANCH]);
-    let before = repo.snapshot();
-    let hint = format!("git -C {} switch --detach", repo.dir.display());
-    assert_fails(propose(&repo.open(), "main", &usual()), Kind::Refused, Some(&hint), &["checked out"]);
-    assert_eq!(before, repo.snapshot());
-    let same = files(&[("a", Some("a\n"))]);
-    propose(&repo.open(), "main", &same).expect("nothing to do is no reason to refuse");
+
+    let before = repo.work_tree_snapshot();
+    let hint = format!("git -C {} switch --detach", repo.repo().display());
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &["checked out"]);
+    assert_eq!(before, repo.work_tree_snapshot());
+
+    let same = file_changes(&[("a", Some("a\n"))]);
+    propose(&repo.open(), "main", &same).expect("the branch does not need to move");
 
     repo.git(&["switch", "-q", "--detach"]);
-    let linked = repo.beside("linked");
+    let linked = repo.top().join("linked");
     repo.git(&["worktree", "add", "-q", linked.to_str().unwrap(), BRANCH]);
     let hint = format!("git -C {} switch --detach", linked.display());
-    assert_fails(propose(&repo.open(), "main", &usual()), Kind::Refused, Some(&hint), &["checked out"]);
-    std::fs::remove_dir_all(&linked).unwrap();
-    assert_fails(propose(&repo.open(), "main", &usual()), Kind::Refused, Some("git worktree prune"), &["checked out"]);
-    repo.git(&["worktree", "prune"]);
-    propose(&repo.open(), "main", &usual()).unwrap();
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &["checked out"]);
 
-    let bare = repo.clone_with("bare", &["--bare"]);
+    std::fs::remove_dir_all(&linked).unwrap();
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        Kind::Refused,
+        Some("git worktree prune"),
+        &["checked out"],
+    );
+
+    repo.git(&["worktree", "prune"]);
+    propose(&repo.open(), "main", &sample_changes()).unwrap();
+
+    let bare = repo.clone_to("bare", &["--bare"]).with_local_settings();
     bare.git(&["symbolic-ref", "HEAD", &format!("refs/heads/{BRANCH}")]);
-    propose(&bare.open(), "main", &files(&[("b", Some("b\n"))])).expect("a bare repository has no work tree");
+    propose(&bare.open(), "main", &file_changes(&[("b", Some("b\n"))])).expect("a bare repository has no work tree");
 }
 
 #[test]
 fn refuses_a_branch_that_is_being_rebased() {
-    let repo = Repo::new();
-    propose(&repo.open(), "main", &files(&[("a", Some("a\n"))])).unwrap();
+    let repo = sample_repo();
+    propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     repo.write(".git/rebase-merge/head-name", &format!("refs/heads/{BRANCH}\n"));
-    let hint = format!("git -C {} rebase --continue", repo.dir.display());
-    assert_fails(propose(&repo.open(), "main", &usual()), Kind::Refused, Some(&hint), &["being rebased"]);
+    let hint = format!("git -C {} rebase --continue", repo.repo().display());
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &["being rebased"]);
 }
 
 #[test]
-fn demands_the_trailer_that_the_next_run_needs() {
-    let repo = Repo::new();
-    let open = repo.open();
-    let base = open.base(None).unwrap().commit;
-    let changes = usual();
-    let prepared = open.prepare(&Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT }).unwrap();
-    let result = open.commit(prepared, "no trailer\n", now(), Signing::Never);
+fn requires_the_incident_trailer_in_the_message() {
+    let repo = sample_repo();
+    let repository = repo.open();
+    let base = repository.base(None).unwrap().commit;
+    let changes = sample_changes();
+    let prepared =
+        repository.prepare(&Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT }).unwrap();
+    let result = repository.commit(prepared, "no trailer\n", now(), Signing::Never);
     assert_fails(result, Kind::Outside, None, &["internal error", "Leeward-Incident"]);
 }
 
 #[test]
-fn asks_git_who_commits() {
-    let repo = Repo::new();
-    let who = |repo: &Repo| repo.git(&["log", "-1", "--format=%an <%ae>, %cn <%ce>", BRANCH]);
-    let fresh = |repo: &Repo| drop(repo.try_git(&["branch", "-D", BRANCH]));
+fn takes_author_and_committer_from_git_settings_and_environment() {
+    let repo = sample_repo();
+    let identities = |repo: &TestRepo| repo.git(&["log", "-1", "--format=%an <%ae>, %cn <%ce>", BRANCH]);
+    let delete_branch = |repo: &TestRepo| drop(repo.try_git(&["branch", "-D", BRANCH]));
     repo.git(&["config", "author.name", "Ann"]);
     repo.git(&["config", "committer.email", "bot@example.org"]);
-    run(&mut command(&[], &repo.dir));
-    assert_eq!(who(&repo), "Ann <jane@example.org>, Jane Doe <bot@example.org>");
-    fresh(&repo);
-    run(command(&[], &repo.dir).env("GIT_AUTHOR_NAME", "Zoe <z>\n").env("GIT_COMMITTER_EMAIL", "ci@example.org"));
-    assert_eq!(who(&repo), "Zoe z <jane@example.org>, Jane Doe <ci@example.org>");
-    fresh(&repo);
+    run_child(&mut propose_command(&[], &repo.repo()));
+    assert_eq!(identities(&repo), "Ann <jane@example.org>, Jane Doe <bot@example.org>");
+
+    delete_branch(&repo);
+    run_child(
+        propose_command(&[], &repo.repo())
+            .env("GIT_AUTHOR_NAME", "Zoe <z>\n")
+            .env("GIT_COMMITTER_EMAIL", "ci@example.org"),
+    );
+    assert_eq!(identities(&repo), "Zoe z <jane@example.org>, Jane Doe <ci@example.org>");
+
+    delete_branch(&repo);
 
     for key in ["user.name", "user.email", "author.name", "committer.email"] {
         repo.git(&["config", "--unset", key]);
     }
-    let said = run(&mut command(&[], &repo.dir));
-    assert_eq!(said[..2], ["refused", "git config --global user.name 'Jane Doe'"]);
-    let global = repo.beside("gitconfig");
+    let error = run_child(&mut propose_command(&[], &repo.repo())).error();
+    assert_eq!([error.kind, error.hint], ["refused", "git config --global user.name 'Jane Doe'"]);
+
+    let global = repo.top().join("gitconfig");
     std::fs::write(&global, "[user]\n\tname = Global\n").unwrap();
-    let said = run(command(&[], &repo.dir).env("GIT_CONFIG_GLOBAL", &global));
-    assert_eq!(said[..2], ["refused", "git config --global user.email jane@example.org"]);
-    run(command(&[], &repo.dir)
-        .env("GIT_CONFIG_GLOBAL", &global)
-        .env("GIT_CONFIG_COUNT", "1")
-        .env("GIT_CONFIG_KEY_0", "user.email")
-        .env("GIT_CONFIG_VALUE_0", "count@example.org"));
-    assert_eq!(who(&repo), "Global <count@example.org>, Global <count@example.org>");
+    let error = run_child(propose_command(&[], &repo.repo()).env("GIT_CONFIG_GLOBAL", &global)).error();
+    assert_eq!([error.kind, error.hint], ["refused", "git config --global user.email jane@example.org"]);
+
+    run_child(
+        propose_command(&[], &repo.repo())
+            .env("GIT_CONFIG_GLOBAL", &global)
+            .env("GIT_CONFIG_COUNT", "1")
+            .env("GIT_CONFIG_KEY_0", "user.email")
+            .env("GIT_CONFIG_VALUE_0", "count@example.org"),
+    );
+    assert_eq!(identities(&repo), "Global <count@example.org>, Global <count@example.org>");
 }

@@ -1,16 +1,15 @@
-//! Tests of the Git adapter against the `git` program.
+//! Tests of the Git adapter, `leeward::git`. The `git` program sets up the repositories and checks the results.
 
 mod base;
+mod child_process;
 mod commit;
 mod fixture;
-mod landing;
+mod manual_commits;
+mod merge_history;
 mod open;
-mod people;
+mod properties;
 mod propose;
-pub(crate) mod push;
-mod random;
-mod sign;
-pub(crate) mod tree;
-mod trouble;
-mod walk;
-pub(crate) mod worker;
+mod push;
+mod signing;
+mod tree;
+mod write_failures;

@@ -1,43 +1,43 @@
-//! `preview` of changes whose Flux variables cannot be substituted.
+//! Tests `leeward preview` on changes whose Flux `postBuild` variables cannot be substituted.
 
 use serde_json::{Value, json};
 
-use crate::support::repo::{Run, World};
+use crate::support::repo::{Run, TestRepo};
 
 fn config_map(data: &Value) -> Value {
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "app", "namespace": "shop"}, "data": data})
 }
 
 /// Creates a repository whose branch `change` replaces one manifest with another.
-fn create_change(post_build: &Value, before: &Value, after: &Value) -> World {
+fn create_change(post_build: &Value, before: &Value, after: &Value) -> TestRepo {
     let kustomization = json!({
         "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
         "metadata": {"name": "shop", "namespace": "flux-system"},
         "spec": {"path": "./shop", "sourceRef": {"kind": "GitRepository", "name": "fleet"}, "postBuild": post_build},
     });
-    let world = World::empty();
-    world.write("flux/shop.yaml", &kustomization.to_string());
-    world.write("shop/kustomization.yaml", "resources: [app.yaml]\n");
-    world.write("shop/app.yaml", &before.to_string());
-    world.commit("before");
+    let repo = TestRepo::empty();
+    repo.write("flux/shop.yaml", &kustomization.to_string());
+    repo.write("shop/kustomization.yaml", "resources: [app.yaml]\n");
+    repo.write("shop/app.yaml", &before.to_string());
+    repo.commit("before");
 
-    world.git(&["switch", "-qc", "change"]);
-    world.write("shop/app.yaml", &after.to_string());
-    world.commit("after");
-    world.git(&["switch", "-q", "main"]);
+    repo.git(&["switch", "-qc", "change"]);
+    repo.write("shop/app.yaml", &after.to_string());
+    repo.commit("after");
+    repo.git(&["switch", "-q", "main"]);
 
     let mut live = before.clone();
     live["metadata"]["labels"] =
         json!({"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
     let list = json!({"apiVersion": "v1", "kind": "List", "items": [kustomization, live]});
-    world.write("../live.yaml", &list.to_string());
+    repo.write("../live.yaml", &list.to_string());
 
-    world
+    repo
 }
 
-fn preview(world: &World, format: &str) -> Run {
+fn preview(repo: &TestRepo, format: &str) -> Run {
     let args = ["preview", "--head", "change", "--live", "../live.yaml", "--format", format];
-    world.leeward_with(&args, &[("LEEWARD_DETAILS", "0")])
+    repo.leeward(&args)
 }
 
 #[test]
@@ -54,10 +54,10 @@ fn a_build_that_may_fail_is_reported_in_every_format() {
         (&external, json!({"tag": "v${UNSET}"}), "variable-unknown"),
         (&misnamed, json!({"tag": "v${N}"}), "variable-invalid"),
     ] {
-        let world = create_change(post_build, &config_map(&json!({"tag": "v1"})), &config_map(&data));
+        let repo = create_change(post_build, &config_map(&json!({"tag": "v1"})), &config_map(&data));
 
         for format in ["text", "markdown", "json"] {
-            let run = preview(&world, format);
+            let run = preview(&repo, format);
             assert_eq!(run.code, 1, "{data}: {run:?}");
             assert!(run.stdout.contains(finding) && !run.stdout.contains("changes nothing"), "{data}: {run:?}");
 
@@ -72,8 +72,8 @@ fn a_variable_that_resolves_to_the_live_value_changes_nothing() {
     let before = config_map(&json!({"tag": "v1"}));
 
     for tag in ["v${N}", "v${UNSET:=1}"] {
-        let world = create_change(&json!({"substitute": {"N": "1"}}), &before, &config_map(&json!({"tag": tag})));
-        let run = preview(&world, "text");
+        let repo = create_change(&json!({"substitute": {"N": "1"}}), &before, &config_map(&json!({"tag": tag})));
+        let run = preview(&repo, "text");
         assert!(run.code == 0 && run.stdout.starts_with("Merging changes nothing"), "{run:?}");
     }
 }
@@ -84,8 +84,8 @@ fn an_unset_variable_in_a_secret_is_reported_without_its_name() {
         let metadata = json!({"name": "app", "namespace": "shop"});
         json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": {"login": password}})
     };
-    let world = create_change(&json!({"substitute": {"N": "1"}}), &secret("first-one"), &secret("open${sesame}"));
+    let repo = create_change(&json!({"substitute": {"N": "1"}}), &secret("first-one"), &secret("open${sesame}"));
 
-    let run = preview(&world, "json");
+    let run = preview(&repo, "json");
     assert!(run.stdout.contains("variable-unset") && !run.stdout.contains("sesame"), "{run:?}");
 }

@@ -1,22 +1,26 @@
-//! `status` with what more than Git is known of: the cluster, and what a person knows of time.
+//! Tests `leeward status` with information from outside Git: the live cluster, and flags that give retention times.
 
-use super::*;
+use serde_json::{Value, json};
+
+use crate::status::fixture::{assert_quiet_success, repo_with_merged_proposal};
+use crate::support::kube_api::{backup_list, pxc_path, serve_json};
 
 #[test]
-fn what_a_person_knows_of_time_moves_the_clock() {
-    let world = merged();
+fn retention_flags_replace_the_assumed_times() {
+    let repo = repo_with_merged_proposal();
     let flags = ["--lifecycle-days", "30", "--binlog-expire-seconds", "604800"];
-    let run = world.leeward(&[&["status"][..], &flags].concat());
-    done(&run);
+
+    let run = repo.leeward_details(&[&["status"][..], &flags].concat());
+    assert_quiet_success(&run);
     assert!(run.stdout.contains("lifecycle: after 30 days\n"), "{run:?}");
     assert!(run.stdout.contains("binlogs: the nodes keep them for 7 d\n"), "{run:?}");
     assert!(!run.stdout.contains("whether lifecycle rules"), "{run:?}");
-    let run = world.leeward(&["status", "--lifecycle-days", "0"]);
+
+    let run = repo.leeward(&["status", "--lifecycle-days", "0"]);
     assert_eq!(run.code, 2, "{run:?}");
 }
 
-/// Returns the Backups that a cluster shows.
-fn shown() -> Value {
+fn good_and_failed_backups() -> Value {
     let backup = |name: &str, storage: &str, created: &str, status: Value| {
         json!({
             "metadata": {"name": name, "namespace": "pxc-a", "creationTimestamp": created,
@@ -27,25 +31,26 @@ fn shown() -> Value {
     let good = json!({"state": "Succeeded", "completed": "2026-11-23T00:04:00Z",
         "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full"});
     let failed = json!({"state": "Failed"});
-    crate::kubernetes::static_api::backups(&[
+    backup_list(&[
         backup("cron-1", "minio-b-daily", "2026-11-23T00:00:12Z", good),
         backup("cron-2", "minio-b-daily", "2026-11-24T00:00:12Z", failed),
     ])
 }
 
 #[test]
-fn each_request_to_the_api_server_is_shown_where_that_is_wanted() {
-    let world = merged();
-    crate::kubernetes::static_api::server(&world, []);
-    let run = world.leeward(&["status", "-v", "--kubeconfig", "../kubeconfig", "--context", "prod-a"]);
+fn verbose_mode_logs_kubernetes_requests() {
+    let repo = repo_with_merged_proposal();
+    serve_json(&repo, []);
+
+    let run = repo.leeward(&["status", "-v", "--kubeconfig", "../kubeconfig", "--context", "prod-a"]);
     let line = run.stderr.lines().find(|line| line.contains("] kubernetes GET http://127.0.0.1:"));
     assert!(line.is_some_and(|line| line.contains("/apis/pxc.percona.com/v1/")), "{run:?}");
 }
 
 #[test]
-fn a_cluster_that_is_looked_at_shows_its_state_its_backups_and_what_was_missed() {
-    let world = merged();
-    let block = json!({
+fn details_show_the_cluster_state_its_backups_and_missed_runs() {
+    let repo = repo_with_merged_proposal();
+    let backup_spec = json!({
         "schedule": [{"name": "daily-minio-a-1122", "schedule": "0 0 * * *", "storageName": "minio-b-daily"}],
         "storages": {"minio-b-daily": {"type": "s3", "s3": {"bucket": "pxc-dr"}}},
         "pitr": {"enabled": false, "storageName": "minio-b-binlogs"},
@@ -53,17 +58,18 @@ fn a_cluster_that_is_looked_at_shows_its_state_its_backups_and_what_was_missed()
     let cluster = json!({
         "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster",
         "metadata": {"name": "cluster1", "namespace": "pxc-a", "generation": 3},
-        "spec": {"backup": block}, "status": {"state": "ready", "observedGeneration": 3},
+        "spec": {"backup": backup_spec}, "status": {"state": "ready", "observedGeneration": 3},
     });
-    let answers = [
-        (crate::kubernetes::static_api::path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
-        (crate::kubernetes::static_api::path("pxc-a", "perconaxtradbclusterbackups", ""), shown()),
+    let bodies = [
+        (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
+        (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), good_and_failed_backups()),
     ];
-    crate::kubernetes::static_api::server(&world, answers);
-    let typed = ["status", "--kubeconfig", "../kubeconfig", "--context", "prod-a"];
-    let run = world.leeward_with(&typed, &[("LEEWARD_NOW", "2026-11-26T09:00:00Z")]);
-    done(&run);
-    let head = world.git(&["rev-parse", "--short=7", "HEAD"]);
+    serve_json(&repo, bodies);
+    let args = ["status", "--kubeconfig", "../kubeconfig", "--context", "prod-a"];
+    let run = repo.leeward_with(&args, &[("LEEWARD_NOW", "2026-11-26T09:00:00Z"), ("LEEWARD_DETAILS", "1")]);
+    assert_quiet_success(&run);
+
+    let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);
     insta::assert_snapshot!(run.stdout.replace(&head, "ID"), @r"
     INCIDENT      CLUSTER         FROM → TO             STAGE    AGE       PULL REQUEST
     minio-a-1122  pxc-a/cluster1  minio-a +1 → minio-b  protect  3 d 23 h  -
@@ -95,45 +101,50 @@ fn a_cluster_that_is_looked_at_shows_its_state_its_backups_and_what_was_missed()
 }
 
 #[test]
-fn backups_on_a_storage_that_was_left_are_one_line_with_what_says_more() {
-    let world = merged();
-    let backup = |name: &str, storage: &str| json!({"metadata": {"name": name, "namespace": "pxc-a"}, "spec": {"pxcCluster": "cluster1", "storageName": storage}});
-    let backups =
-        crate::kubernetes::static_api::backups(&[backup("old-1", "minio-a"), backup("new-1", "minio-b-daily")]);
-    for (pitr, said) in [(false, true), (true, false)] {
+fn backups_on_a_storage_that_is_no_longer_used_are_summarized_in_one_line() {
+    let repo = repo_with_merged_proposal();
+    let backup = |name: &str, storage: &str| {
+        json!({
+            "metadata": {"name": name, "namespace": "pxc-a"},
+            "spec": {"pxcCluster": "cluster1", "storageName": storage},
+        })
+    };
+    let backups = backup_list(&[backup("old-1", "minio-a"), backup("new-1", "minio-b-daily")]);
+    for (pitr, expects_line) in [(false, true), (true, false)] {
         let cluster = json!({
             "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "cluster1", "namespace": "pxc-a"},
             "spec": {"backup": {"pitr": {"enabled": pitr, "storageName": "minio-a"}}},
         });
-        let answers = [
-            (crate::kubernetes::static_api::path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
-            (crate::kubernetes::static_api::path("pxc-a", "perconaxtradbclusterbackups", ""), backups.clone()),
+        let bodies = [
+            (pxc_path("pxc-a", "perconaxtradbclusters", "cluster1"), cluster),
+            (pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), backups.clone()),
         ];
-        crate::kubernetes::static_api::server(&world, answers);
-        let run = world.leeward_with(&["status", "--kubeconfig", "../kubeconfig"], &[("LEEWARD_DETAILS", "0")]);
-        done(&run);
+        serve_json(&repo, bodies);
+
+        let run = repo.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
+        assert_quiet_success(&run);
+
         let line = "  old       backups left behind: old-1: leeward backups --cluster pxc-a/cluster1 --kubeconfig ../kubeconfig\n";
-        assert_eq!(run.stdout.contains(line), said, "{run:?}");
+        assert_eq!(run.stdout.contains(line), expects_line, "{run:?}");
     }
 }
 
 #[test]
-fn a_cluster_that_cannot_be_read_is_said_to_be_unread_beside_the_answer() {
-    let world = merged();
-    let none = crate::kubernetes::static_api::backups(&[]);
-    crate::kubernetes::static_api::server(
-        &world,
-        [(crate::kubernetes::static_api::path("pxc-a", "perconaxtradbclusterbackups", ""), none)],
-    );
-    let run = world.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
-    done(&run);
+fn a_missing_or_forbidden_cluster_is_reported_as_not_read() {
+    let repo = repo_with_merged_proposal();
+    let no_backups = backup_list(&[]);
+    serve_json(&repo, [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), no_backups)]);
+
+    let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
+    assert_quiet_success(&run);
     assert!(run.stdout.contains("\n  live      not read: `pxc-a/cluster1` is not in context `prod-a`"), "{run:?}");
+
+    let summary = repo.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
+    assert!(summary.stdout.contains("\n  unchecked `pxc-a/cluster1` is not in context `prod-a`"), "{summary:?}");
+
     let denied = json!({"kind": "Status", "apiVersion": "v1", "status": "Failure", "code": 403, "reason": "Forbidden", "message": "no"});
-    crate::kubernetes::static_api::server(
-        &world,
-        [(crate::kubernetes::static_api::path("pxc-a", "perconaxtradbclusterbackups", ""), denied)],
-    );
-    let run = world.leeward(&["status", "--kubeconfig", "../kubeconfig"]);
+    serve_json(&repo, [(pxc_path("pxc-a", "perconaxtradbclusterbackups", ""), denied)]);
+    let run = repo.leeward_details(&["status", "--kubeconfig", "../kubeconfig"]);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(
         run.stdout
@@ -141,6 +152,7 @@ fn a_cluster_that_cannot_be_read_is_said_to_be_unread_beside_the_answer() {
         "{run:?}"
     );
     assert!(run.stderr.starts_with("error: failed to read the cluster: `list` of "), "{run:?}");
-    let run = world.leeward(&["status", "--kubeconfig", "nope"]);
+
+    let run = repo.leeward(&["status", "--kubeconfig", "nope"]);
     assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
 }

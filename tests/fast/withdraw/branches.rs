@@ -1,36 +1,39 @@
-//! `withdraw` where no forge is: the branch goes from here and from the remote, and whatever is somebody else's stays.
+//! Tests `leeward withdraw` without a forge. It deletes the local and the remote proposal branch, unless the proposal
+//! is merged or has another person's commits. `forge/withdraw.rs` tests the closing of pull requests.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::git::push::world::program;
-use crate::propose::push::{BRANCH, propose, remote, tip};
-use crate::support::repo::{Run, World};
+use crate::support::colleague::commit_and_push;
+use crate::support::repo::{Run, TestRepo};
+use crate::support::script::script;
 
-/// What is typed.
+const BRANCH: &str = "leeward/minio-a-1122/protect";
 const WITHDRAW: [&str; 2] = ["withdraw", "minio-a-1122"];
 
-/// Returns a repository with a remote that has the usual proposal, and the commit of that.
-fn published() -> (World, String) {
-    let world = remote();
-    assert_eq!(propose(&world, &["--push"]).code, 0);
-    let commit = tip(&world, BRANCH);
-    (world, commit)
+/// Proposes a failover of all clusters on [`BRANCH`].
+fn propose(repo: &TestRepo, flags: &[&str]) -> Run {
+    let failover = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--no-sign"];
+    repo.leeward(&[&failover, flags].concat())
 }
 
-/// Commits a file on the remote's branch, as somebody else, and returns the id.
-fn person(world: &World, message: &str) -> String {
-    world.git(&["fetch", "-q", "origin"]);
-    world.git(&["switch", "-q", "--detach", &format!("origin/{BRANCH}")]);
-    world.write("NOTE.md", "by a person\n");
-    let commit = world.commit(message);
-    world.git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{BRANCH}")]);
-    world.git(&["switch", "-q", "main"]);
-    commit
+/// Returns the commit id of a branch on the remote, or an empty string if the branch does not exist.
+fn remote_tip(repo: &TestRepo, branch: &str) -> String {
+    let listing = repo.git(&["ls-remote", "origin", &format!("refs/heads/{branch}")]);
+    listing.split('\t').next().unwrap_or_default().to_owned()
 }
 
-/// Returns whether the branch is here.
-fn is_here(world: &World) -> bool {
-    !world.git(&["branch", "--list", BRANCH]).is_empty()
+/// Returns the repository and the commit id of the proposal.
+fn repo_with_pushed_proposal() -> (TestRepo, String) {
+    let repo = TestRepo::gitops();
+    repo.add_remote("origin");
+    assert_eq!(propose(&repo, &["--push"]).code, 0);
+
+    let commit = remote_tip(&repo, BRANCH);
+    (repo, commit)
+}
+
+fn has_local_branch(repo: &TestRepo) -> bool {
+    !repo.git(&["branch", "--list", BRANCH]).is_empty()
 }
 
 #[track_caller]
@@ -39,239 +42,273 @@ fn assert_run(run: &Run, code: i32, stdout: &str, stderr: &str) {
 }
 
 #[test]
-fn removes_the_branch_here_and_there_and_nothing_the_second_time() {
-    let (world, commit) = published();
-    world.write("unsaved.md", "a draft\n");
-    world.write("leeward.yaml", &format!("{}# half an edit\n", world.read("leeward.yaml")));
-    world.git(&["add", "leeward.yaml"]);
-    let own = |world: &World| {
-        let mut files = world.snapshot();
+fn deletes_the_local_and_remote_branch_and_a_rerun_changes_nothing() {
+    let (repo, commit) = repo_with_pushed_proposal();
+    repo.write("unsaved.md", "a draft\n");
+    repo.write("leeward.yaml", &format!("{}# half an edit\n", repo.read("leeward.yaml")));
+    repo.git(&["add", "leeward.yaml"]);
+    let unrelated_files = |repo: &TestRepo| {
+        let mut files = repo.snapshot();
         files.retain(|path, _| !path.to_string_lossy().contains("leeward/") && !path.ends_with("packed-refs"));
         files
     };
-    let before = own(&world);
+    let before = unrelated_files(&repo);
     let removed =
         format!("removed   {BRANCH} here and on origin, was {}\nNext: leeward plan --storage minio-a\n", &commit[..7]);
-    assert_run(&world.leeward(&WITHDRAW), 0, &removed, "");
-    assert_eq!((tip(&world, BRANCH), is_here(&world)), (String::new(), false));
-    assert_eq!(own(&world), before);
+    assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
+    assert_eq!(remote_tip(&repo, BRANCH), "");
+    assert!(!has_local_branch(&repo));
+    assert_eq!(unrelated_files(&repo), before);
+
     let nothing =
         format!("nothing to withdraw: no open proposal on {BRANCH} here or on origin\nNext: leeward status\n");
-    assert_run(&world.leeward(&WITHDRAW), 0, &nothing, "");
-    assert_eq!(own(&world), before);
+    assert_run(&repo.leeward(&WITHDRAW), 0, &nothing, "");
+    assert_eq!(unrelated_files(&repo), before);
+
     // The same proposal can be made again.
-    assert_eq!(propose(&world, &["--push"]).code, 0);
-    assert_eq!(tip(&world, BRANCH), commit);
+    assert_eq!(propose(&repo, &["--push"]).code, 0);
+    assert_eq!(remote_tip(&repo, BRANCH), commit);
 }
 
 #[test]
-fn leaves_a_branch_that_somebody_else_committed_to() {
-    let (world, _) = published();
-    let theirs = person(&world, "a note");
-    let before = world.snapshot();
-    let run = world.leeward(&WITHDRAW);
+fn keeps_a_remote_branch_with_a_manual_commit() {
+    let (repo, _) = repo_with_pushed_proposal();
+    let manual_commit = commit_and_push(&repo, BRANCH, "NOTE.md", "by a person\n");
+    let before = repo.snapshot();
+
+    let run = repo.leeward(&WITHDRAW);
     let hint = format!(
-        "git push --atomic --force-with-lease={BRANCH}:{theirs} origin {theirs}:refs/heads/kept-leeward-minio-a-1122-protect :refs/heads/{BRANCH}"
+        "git push --atomic --force-with-lease={BRANCH}:{manual_commit} origin {manual_commit}:refs/heads/kept-leeward-minio-a-1122-protect :refs/heads/{BRANCH}"
     );
-    let fact = format!("error: somebody else made commit {} `a note` on `{BRANCH}`\nhint: {hint}\n", &theirs[..7]);
-    assert_run(&run, 3, "", &fact);
-    assert_eq!((tip(&world, BRANCH), world.snapshot()), (theirs.clone(), before));
-    // The hint keeps what they did, and the rest goes.
-    let mut shell = world.command("sh");
-    assert!(shell.current_dir(world.repo()).args(["-c", &hint]).status().unwrap().success());
-    assert_eq!(world.leeward(&WITHDRAW).code, 0);
-    assert_eq!((tip(&world, BRANCH), is_here(&world)), (String::new(), false));
-    assert_eq!(tip(&world, "kept-leeward-minio-a-1122-protect"), theirs);
+    let message = format!(
+        "error: somebody else made commit {} `edit NOTE.md` on `{BRANCH}`\nhint: {hint}\n",
+        &manual_commit[..7]
+    );
+    assert_run(&run, 3, "", &message);
+    assert_eq!(remote_tip(&repo, BRANCH), manual_commit);
+    assert_eq!(repo.snapshot(), before);
+
+    // The hint saves the commit under another branch name, and then the withdrawal succeeds.
+    Run::of(&mut repo.shell_command(&hint)).success();
+    assert_eq!(repo.leeward(&WITHDRAW).code, 0);
+    assert_eq!(remote_tip(&repo, BRANCH), "");
+    assert!(!has_local_branch(&repo));
+    assert_eq!(remote_tip(&repo, "kept-leeward-minio-a-1122-protect"), manual_commit);
 }
 
 #[test]
-fn leaves_a_commit_that_somebody_amended_or_made_here_alone() {
-    for words in [&["--amend", "--no-edit"][..], &["-m", "mine"]] {
-        let (world, commit) = published();
-        world.git(&["switch", "-q", BRANCH]);
-        world.write("NOTE.md", "by a person\n");
-        world.git(&["add", "-A"]);
-        world.git(&[&["commit", "-q"], words].concat());
-        let mine = world.git(&["rev-parse", "HEAD"]);
-        world.git(&["switch", "-q", "main"]);
-        let run = world.leeward(&WITHDRAW);
+fn keeps_a_local_branch_with_an_amended_or_unpushed_commit() {
+    for args in [&["--amend", "--no-edit"][..], &["-m", "mine"]] {
+        let (repo, commit) = repo_with_pushed_proposal();
+        repo.git(&["switch", "-q", BRANCH]);
+        repo.write("NOTE.md", "by a person\n");
+        repo.git(&["add", "-A"]);
+        repo.git(&[&["commit", "-q"], args].concat());
+        let local_commit = repo.git(&["rev-parse", "HEAD"]);
+        repo.git(&["switch", "-q", "main"]);
+
+        let run = repo.leeward(&WITHDRAW);
         assert_eq!(run.code, 3, "{run:?}");
-        assert!(run.stderr.contains(&format!("somebody else made commit {} ", &mine[..7])), "{run:?}");
+        assert!(run.stderr.contains(&format!("somebody else made commit {} ", &local_commit[..7])), "{run:?}");
         assert!(run.stderr.ends_with(&format!("hint: git branch -m {BRANCH} kept-leeward-minio-a-1122-protect\n")));
-        assert_eq!((tip(&world, BRANCH), world.git(&["rev-parse", BRANCH])), (commit, mine));
+        assert_eq!(remote_tip(&repo, BRANCH), commit);
+        assert_eq!(repo.git(&["rev-parse", BRANCH]), local_commit);
     }
 }
 
 #[test]
-fn leaves_a_branch_that_is_checked_out() {
-    let (world, commit) = published();
-    world.git(&["switch", "-q", BRANCH]);
-    let at = world.repo().canonicalize().unwrap();
-    let fact =
-        format!("error: branch `{BRANCH}` is checked out in `{0}`\nhint: git -C {0} switch --detach\n", at.display());
-    assert_run(&world.leeward(&WITHDRAW), 3, "", &fact);
-    assert_eq!((tip(&world, BRANCH), world.git(&["rev-parse", BRANCH])), (commit.clone(), commit));
+fn keeps_a_branch_that_is_checked_out() {
+    let (repo, commit) = repo_with_pushed_proposal();
+    repo.git(&["switch", "-q", BRANCH]);
+    let work_tree = repo.repo().canonicalize().unwrap();
+    let message = format!(
+        "error: branch `{BRANCH}` is checked out in `{0}`\nhint: git -C {0} switch --detach\n",
+        work_tree.display()
+    );
+    assert_run(&repo.leeward(&WITHDRAW), 3, "", &message);
+    assert_eq!(remote_tip(&repo, BRANCH), commit);
+    assert_eq!(repo.git(&["rev-parse", BRANCH]), commit);
 }
 
 #[test]
-fn a_proposal_that_is_looked_at_is_not_merged_without_a_remote_either() {
-    let world = World::gitops();
-    assert_eq!(propose(&world, &[]).code, 0);
-    world.git(&["switch", "-q", BRANCH]);
+fn a_checked_out_proposal_does_not_count_as_merged_without_a_remote() {
+    let repo = TestRepo::gitops();
+    assert_eq!(propose(&repo, &[]).code, 0);
+
+    repo.git(&["switch", "-q", BRANCH]);
     for status in [&["status"][..], &[]] {
-        let run = world.leeward(status);
+        let run = repo.leeward(status);
         assert!(run.stdout.contains("protect, proposed") && run.stdout.contains("leeward preview --head "), "{run:?}");
     }
-    let run = world.leeward(&WITHDRAW);
+    let run = repo.leeward(&WITHDRAW);
     assert!(
         run.code == 3 && run.stderr.starts_with(&format!("error: branch `{BRANCH}` is checked out in ")),
         "{run:?}"
     );
-    // What the hint says, and once more.
-    world.git(&["switch", "-q", "--detach"]);
-    assert_eq!((world.leeward(&WITHDRAW).code, is_here(&world)), (0, false));
+
+    // Follow the hint and try again.
+    repo.git(&["switch", "-q", "--detach"]);
+    assert_eq!(repo.leeward(&WITHDRAW).code, 0);
+    assert!(!has_local_branch(&repo));
 }
 
 #[test]
-fn a_mistyped_name_is_answered_with_the_open_proposals() {
-    let world = World::gitops();
-    assert_eq!(propose(&world, &[]).code, 0);
+fn a_mistyped_incident_lists_the_open_proposals() {
+    let repo = TestRepo::gitops();
+    assert_eq!(propose(&repo, &[]).code, 0);
     assert_eq!(
-        world.leeward(&["propose", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "nas"]).code,
+        repo.leeward(&["propose", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "nas"]).code,
         0
     );
     let nothing = "nothing to withdraw: no open proposal on leeward/minio-a1122-2/protect here\n  \
                    open      minio-a-1122-2, minio-a-1122\nNext: leeward withdraw minio-a-1122-2\n";
-    assert_run(&world.leeward(&["withdraw", "minio-a1122-2"]), 0, nothing, "");
-    // What is merged is none.
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122-2/protect"]);
-    let run = world.leeward(&["withdraw", "minio-a1122-2", "--format", "json"]);
-    let answer: Value = serde_json::from_str(&run.stdout).unwrap();
-    assert_eq!((&answer["open"], &answer["next"]), (&json!(["minio-a-1122"]), &"leeward withdraw minio-a-1122".into()));
+    assert_run(&repo.leeward(&["withdraw", "minio-a1122-2"]), 0, nothing, "");
+
+    // A merged proposal is not listed.
+    repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122-2/protect"]);
+    let run = repo.leeward(&["withdraw", "minio-a1122-2", "--format", "json"]);
+    let report = run.json();
+    assert_eq!((&report["open"], &report["next"]), (&json!(["minio-a-1122"]), &"leeward withdraw minio-a-1122".into()));
 }
 
 #[test]
-fn what_is_merged_is_no_proposal_any_more() {
-    let (world, _) = published();
-    world.git(&["merge", "-q", "--ff-only", BRANCH]);
-    world.git(&["push", "-q", "origin", "main"]);
+fn a_merged_stage_cannot_be_withdrawn() {
+    let (repo, _) = repo_with_pushed_proposal();
+    repo.git(&["merge", "-q", "--ff-only", BRANCH]);
+    repo.git(&["push", "-q", "origin", "main"]);
     let merged = "error: stage protect of `minio-a-1122` is merged into origin/main: only another proposal takes it back\n\
                   hint: leeward propose --incident minio-a-1122 --stage failback\n";
-    assert_run(&world.leeward(&WITHDRAW), 3, "", merged);
+    assert_run(&repo.leeward(&WITHDRAW), 3, "", merged);
+
     let resume = ["propose", "--incident=minio-a-1122", "--stage=resume", "--confirmed-backup=manual-1"];
-    assert_eq!(world.leeward(&[&resume[..], &["--cluster=pxc-a/cluster1"]].concat()).code, 0);
-    assert_run(&world.leeward(&[&WITHDRAW[..], &["--stage", "protect"]].concat()), 3, "", merged);
-    // Only the stage that is not merged goes.
-    let run = world.leeward(&[&WITHDRAW[..], &["--format", "json"]].concat());
-    let mut answer: Value = serde_json::from_str(&run.stdout).unwrap();
-    assert_eq!((run.code, answer["commit"].take().is_string()), (0, true), "{run:?}");
-    let want = json!({
+    assert_eq!(repo.leeward(&[&resume[..], &["--cluster=pxc-a/cluster1"]].concat()).code, 0);
+    assert_run(&repo.leeward(&[&WITHDRAW[..], &["--stage", "protect"]].concat()), 3, "", merged);
+
+    // Without `--stage`, only the unmerged stage is withdrawn.
+    let run = repo.leeward(&[&WITHDRAW[..], &["--format", "json"]].concat());
+    let mut report = run.json();
+    assert_eq!(run.code, 0, "{run:?}");
+    assert!(report["commit"].take().is_string(), "{run:?}");
+    let expected = json!({
         "version": 1, "kind": "Withdrawal", "incident": "minio-a-1122", "stage": "resume",
         "branch": "leeward/minio-a-1122/resume", "commit": null, "local": "removed",
         "remote": {"name": "origin", "branch": "absent"}, "pull_request": null, "next": "leeward status",
         "next_step": {"args": ["leeward", "status"], "input": null, "writes": [], "placeholders": []},
     });
-    assert_eq!(answer, want);
-    assert!(is_here(&world));
-    assert_eq!(world.leeward(&[&WITHDRAW[..], &["--stage", "resume"]].concat()).code, 0);
+    assert_eq!(report, expected);
+    assert!(has_local_branch(&repo));
+    assert_eq!(repo.leeward(&[&WITHDRAW[..], &["--stage", "resume"]].concat()).code, 0);
 }
 
 #[test]
-fn the_branch_of_a_squashed_merge_is_no_proposal_until_it_proposes_again() {
-    let (world, commit) = published();
-    world.git(&["merge", "-q", "--squash", BRANCH]);
-    world.commit("squashed");
-    world.git(&["push", "-q", "origin", "main"]);
-    let run = world.leeward(&WITHDRAW);
-    assert_eq!((run.code, tip(&world, BRANCH)), (3, commit), "{run:?}");
+fn a_squashed_branch_counts_as_merged_until_it_gets_a_new_proposal() {
+    let (repo, commit) = repo_with_pushed_proposal();
+    repo.git(&["merge", "-q", "--squash", BRANCH]);
+    repo.commit("squashed");
+    repo.git(&["push", "-q", "origin", "main"]);
+
+    let run = repo.leeward(&WITHDRAW);
+    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(remote_tip(&repo, BRANCH), commit, "{run:?}");
     assert!(run.stderr.starts_with("error: stage protect of `minio-a-1122` is merged into origin/main"), "{run:?}");
-    assert_eq!(propose(&world, &["--push", "--retention", "3"]).code, 0);
-    assert_eq!((world.leeward(&WITHDRAW).code, tip(&world, BRANCH)), (0, String::new()));
+    assert_eq!(propose(&repo, &["--push", "--retention", "3"]).code, 0);
+    assert_eq!(repo.leeward(&WITHDRAW).code, 0);
+    assert_eq!(remote_tip(&repo, BRANCH), "");
 }
 
 #[test]
-fn the_last_stage_leaves_no_incident_and_is_a_proposal_all_the_same() {
-    let world = World::gitops();
-    let run = |words: &[&str]| assert_eq!(world.leeward(words).code, 0, "{words:?}");
+fn a_cleanup_proposal_can_be_withdrawn_although_it_has_no_incident_file() {
+    let repo = TestRepo::gitops();
+    let run = |args: &[&str]| assert_eq!(repo.leeward(args).code, 0, "{args:?}");
     run(&["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"]);
-    world.git(&["merge", "-q", "--ff-only", BRANCH]);
+    repo.git(&["merge", "-q", "--ff-only", BRANCH]);
     run(&["propose", "--incident", "minio-a-1122", "--stage", "resume", "--confirmed-backup", "manual-1"]);
-    world.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
+    repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1122/resume"]);
     run(&["propose", "--stage", "cleanup"]);
-    let run = world.leeward(&WITHDRAW);
+
+    let run = repo.leeward(&WITHDRAW);
     assert!(run.stdout.starts_with("removed   leeward/minio-a-1122/cleanup here, was "), "{run:?}");
-    let run = world.leeward(&WITHDRAW);
+
+    let run = repo.leeward(&WITHDRAW);
     assert!(run.code == 3 && run.stderr.contains("stage resume of `minio-a-1122` is merged into main"), "{run:?}");
 }
 
 #[test]
 fn names_the_commit_that_broke_a_file_of_the_branch() {
-    let (world, _) = published();
-    world.git(&["switch", "-q", "--detach", BRANCH]);
-    world.write("clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml", "apiVersion: leeward/v1\nid: [\n");
-    let theirs = world.commit("oops");
-    world.git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{BRANCH}")]);
-    world.git(&["switch", "-q", "main"]);
-    let run = world.leeward(&WITHDRAW);
-    assert_eq!((run.code, tip(&world, BRANCH)), (3, theirs.clone()), "{run:?}");
-    assert!(run.stderr.contains(&format!("somebody else made commit {} `oops`", &theirs[..7])), "{run:?}");
+    let (repo, _) = repo_with_pushed_proposal();
+    repo.git(&["switch", "-q", "--detach", BRANCH]);
+    repo.write("clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml", "apiVersion: leeward/v1\nid: [\n");
+    let manual_commit = repo.commit("oops");
+    repo.git(&["push", "-q", "origin", &format!("HEAD:refs/heads/{BRANCH}")]);
+    repo.git(&["switch", "-q", "main"]);
+
+    let run = repo.leeward(&WITHDRAW);
+    assert_eq!(run.code, 3, "{run:?}");
+    assert_eq!(remote_tip(&repo, BRANCH), manual_commit, "{run:?}");
+    assert!(run.stderr.contains(&format!("somebody else made commit {} `oops`", &manual_commit[..7])), "{run:?}");
 }
 
 #[test]
-fn a_push_in_the_middle_is_not_taken_along() {
-    let (world, _) = published();
-    // Somebody pushes after leeward read the branch and before it removes it.
-    let bare = world.top().join("remote.git");
-    let other = world.top().join("other");
-    world.git(&["clone", "-q", "-b", BRANCH, bare.to_str().unwrap(), other.to_str().unwrap()]);
-    world.git(&["-C", other.to_str().unwrap(), "commit", "-q", "--allow-empty", "-m", "just now"]);
-    let theirs = world.git(&["-C", other.to_str().unwrap(), "rev-parse", "HEAD"]);
-    let shims = world.top().join("shims");
+fn a_concurrent_push_is_not_deleted() {
+    let (repo, _) = repo_with_pushed_proposal();
+
+    // A wrapper around git pushes from another clone just before leeward deletes the branch.
+    let bare = repo.top().join("origin.git");
+    let other = repo.top().join("other");
+    repo.git(&["clone", "-q", "-b", BRANCH, bare.to_str().unwrap(), other.to_str().unwrap()]);
+    repo.git(&["-C", other.to_str().unwrap(), "commit", "-q", "--allow-empty", "-m", "just now"]);
+    let manual_commit = repo.git(&["-C", other.to_str().unwrap(), "rev-parse", "HEAD"]);
+    let shims = repo.top().join("shims");
     std::fs::create_dir(&shims).unwrap();
-    let real = world.git(&["--exec-path"]);
-    let script = format!(
-        "case \" $* \" in *' push '*) '{real}/git' -C '{}' push -q origin HEAD >&2;; esac\nexec '{real}/git' \"$@\"",
+    let exec_path = repo.git(&["--exec-path"]);
+    let wrapper = format!(
+        "case \" $* \" in *' push '*) '{exec_path}/git' -C '{}' push -q origin HEAD >&2;; esac\nexec '{exec_path}/git' \"$@\"",
         other.display()
     );
-    program(&shims.join("git"), &script);
+    script(&shims.join("git"), &wrapper);
     let path = format!("{}:/usr/bin:/bin", shims.display());
-    let run = world.leeward_with(&WITHDRAW, &[("PATH", &path)]);
+    let run = repo.leeward_with(&WITHDRAW, &[("PATH", &path)]);
     assert_eq!(run.code, 3, "{run:?}");
-    assert!(run.stderr.contains(&format!("somebody else made commit {} `just now`", &theirs[..7])), "{run:?}");
-    assert_eq!((tip(&world, BRANCH), is_here(&world)), (theirs, true));
+    assert!(run.stderr.contains(&format!("somebody else made commit {} `just now`", &manual_commit[..7])), "{run:?}");
+    assert_eq!(remote_tip(&repo, BRANCH), manual_commit);
+    assert!(has_local_branch(&repo));
 }
 
 #[test]
-fn does_what_it_can_without_a_remote_or_where_that_is_gone() {
-    let world = World::gitops();
-    assert_eq!(propose(&world, &[]).code, 0);
-    let commit = world.git(&["rev-parse", "--short=7", BRANCH]);
-    let removed = format!("removed   {BRANCH} here, was {commit}\nNext: leeward plan --storage minio-a\n");
-    assert_run(&world.leeward(&WITHDRAW), 0, &removed, "");
-    assert!(!is_here(&world));
+fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
+    let repo = TestRepo::gitops();
+    assert_eq!(propose(&repo, &[]).code, 0);
 
-    let (world, commit) = published();
-    let bare = world.top().join("remote.git");
-    let away = world.top().join("away.git");
-    std::fs::rename(&bare, &away).unwrap();
-    let run = world.leeward(&WITHDRAW);
-    assert_eq!((run.code, is_here(&world)), (4, false), "{run:?}");
+    let commit = repo.git(&["rev-parse", "--short=7", BRANCH]);
+    let removed = format!("removed   {BRANCH} here, was {commit}\nNext: leeward plan --storage minio-a\n");
+    assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
+    assert!(!has_local_branch(&repo));
+
+    let (repo, commit) = repo_with_pushed_proposal();
+    let bare = repo.top().join("origin.git");
+    let moved = repo.top().join("away.git");
+    std::fs::rename(&bare, &moved).unwrap();
+    let run = repo.leeward(&WITHDRAW);
+    assert_eq!(run.code, 4, "{run:?}");
+    assert!(!has_local_branch(&repo), "{run:?}");
     assert!(run.stderr.starts_with(&format!("error: `{BRANCH}` may still be on `origin`: ")), "{run:?}");
     assert!(run.stderr.ends_with("\nhint: run the command again\n"), "{run:?}");
-    std::fs::rename(&away, &bare).unwrap();
-    assert_eq!(tip(&world, BRANCH), commit);
+
+    std::fs::rename(&moved, &bare).unwrap();
+    assert_eq!(remote_tip(&repo, BRANCH), commit);
+
     let removed = format!("removed   {BRANCH} on origin, was {}\nNext: leeward plan --storage minio-a\n", &commit[..7]);
-    assert_run(&world.leeward(&WITHDRAW), 0, &removed, "");
-    assert_eq!(tip(&world, BRANCH), "");
+    assert_run(&repo.leeward(&WITHDRAW), 0, &removed, "");
+    assert_eq!(remote_tip(&repo, BRANCH), "");
 }
 
 #[test]
-fn refuses_what_is_no_incident() {
-    let world = World::gitops();
-    world.refuses(
+fn refuses_an_invalid_or_missing_incident_id() {
+    let repo = TestRepo::gitops();
+    repo.refuses(
         &["withdraw", "Minio A"],
         3,
         "error: incident id `Minio A` is not a DNS label of at most 24 characters\nhint: leeward status\n",
     );
-    assert_eq!(world.leeward(&["withdraw"]).code, 2);
+    assert_eq!(repo.leeward(&["withdraw"]).code, 2);
 }

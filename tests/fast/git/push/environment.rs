@@ -1,207 +1,172 @@
-//! What a push takes from the environment and the settings of the user, what it runs, and where a credential goes: nowhere
-//! but to git, in its environment.
-
-use std::path::{Path, PathBuf};
+//! Tests how a push uses the user's credentials, SSH settings and `PATH`. It must not prompt, leak a token, or run
+//! programs from the repository.
 
 use base64::Engine as _;
 
-use crate::git::fixture::Repo;
-use crate::git::push::server::{Act, can_serve};
-use crate::git::push::worker::{command, run};
-use crate::git::push::world::{World, hook, program};
-use crate::support::skip::skip;
+use crate::git::child_process::{push_command, run_child};
+use crate::git::push::server::ServerAction;
+use crate::git::push::setup::{PushSetup, install_hook};
+use crate::support::leaks::assert_no_file_contains;
+use crate::support::script::script;
 
-/// The credential that must not get anywhere.
+/// The token. It is distinctive so that tests can search for leaks.
 const CANARY: &str = "canary-0f1e2d3c";
 
-/// Returns the header that the server wants.
-fn header() -> String {
+/// Returns the `Authorization` header that the server accepts.
+fn authorization() -> String {
     format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(format!("pat:{CANARY}")))
 }
 
-/// Returns a world whose server wants the canary.
-fn locked() -> World {
-    let world = World::http();
-    let want = header();
-    world.server().rule(move |request| {
-        if request.header("authorization") == Some(want.as_str()) { Act::Serve } else { Act::Status(401) }
+fn setup_requiring_token() -> PushSetup {
+    let setup = PushSetup::with_http_remote();
+    let expected = authorization();
+    setup.server().set_rule(move |request| {
+        if request.header("authorization") == Some(expected.as_str()) {
+            ServerAction::Serve
+        } else {
+            ServerAction::Status(401)
+        }
     });
-    world
+    setup
 }
 
-/// Returns `PATH` with a folder before it.
-#[expect(clippy::disallowed_methods, reason = "programs of the machine are found by it")]
-fn path_with(folder: &str) -> String {
-    format!("{folder}:{}", std::env::var("PATH").unwrap())
-}
-
-#[test]
-fn asks_nobody() {
-    if !can_serve("asks_nobody") {
-        return;
-    }
-    let world = locked();
-    let marker = world.keep.path().join("asked");
-    let asking = world.keep.path().join("ssh-askpass");
-    program(&asking, &format!("touch '{}'; echo {CANARY}", marker.display()));
-    let (_, said) = run(command(&[], &world).env("SSH_ASKPASS", &asking).env("DISPLAY", ":0"));
-    assert!(said.starts_with("AuthFailed") && said.contains("could not read Username"), "{said}");
-    assert!(!marker.exists() && !world.is_published());
+fn prepend_to_path(folder: &str) -> String {
+    format!("{folder}:{}", crate::support::repo::path().display())
 }
 
 #[test]
-fn a_wrong_token_is_told() {
-    if !can_serve("a_wrong_token_is_told") {
-        return;
-    }
-    let world = locked();
-    let asking = world.keep.path().join("askpass");
-    program(&asking, "echo wrong-canary-token");
-    let (text, said) = run(command(&[], &world).env("GIT_ASKPASS", &asking));
-    assert!(said.starts_with("AuthFailed") && said.contains("Authentication failed"), "{said}");
-    assert!(!text.contains("wrong-canary-token"));
+fn never_prompts_for_credentials() {
+    let setup = setup_requiring_token();
+    let marker = setup.local.top().join("asked");
+    let askpass = setup.local.top().join("ssh-askpass");
+    script(&askpass, &format!("touch '{}'; echo {CANARY}", marker.display()));
+    let result =
+        run_child(push_command(&[], &setup.local.repo()).env("SSH_ASKPASS", &askpass).env("DISPLAY", ":0")).value();
+    assert!(result.starts_with("AuthFailed") && result.contains("could not read Username"), "{result}");
+    assert!(!marker.exists() && !setup.is_published());
+}
+
+#[test]
+fn reports_a_wrong_token_without_showing_it() {
+    let setup = setup_requiring_token();
+    let askpass = setup.local.top().join("askpass");
+    script(&askpass, "echo wrong-canary-token");
+
+    let child = run_child(push_command(&[], &setup.local.repo()).env("GIT_ASKPASS", &askpass));
+    let result = child.value();
+    assert!(result.starts_with("AuthFailed") && result.contains("Authentication failed"), "{result}");
+    assert!(!child.output.contains("wrong-canary-token"));
 }
 
 #[test]
 fn takes_a_credential_from_an_askpass_program() {
-    if !can_serve("takes_a_credential_from_an_askpass_program") {
-        return;
-    }
-    let world = locked();
-    let asking = world.keep.path().join("askpass");
-    program(&asking, &format!("case $1 in Username*) echo pat;; *) echo {CANARY};; esac"));
-    let (_, said) = run(command(&[], &world).env("GIT_ASKPASS", &asking));
-    assert_eq!(said, "Pushed None");
+    let setup = setup_requiring_token();
+    let askpass = setup.local.top().join("askpass");
+    script(&askpass, &format!("case $1 in Username*) echo pat;; *) echo {CANARY};; esac"));
 
-    let world = locked();
-    world.clone.git(&["config", "core.askPass", asking.to_str().unwrap()]);
-    assert_eq!(run(&mut command(&[], &world)).1, "Pushed None");
+    let result = run_child(push_command(&[], &setup.local.repo()).env("GIT_ASKPASS", &askpass)).value();
+    assert_eq!(result, "Pushed");
+
+    let setup = setup_requiring_token();
+    setup.local.git(&["config", "core.askPass", askpass.to_str().unwrap()]);
+    assert_eq!(run_child(&mut push_command(&[], &setup.local.repo())).value(), "Pushed");
 }
 
 #[test]
 fn takes_a_credential_from_a_helper() {
-    if !can_serve("takes_a_credential_from_a_helper") {
-        return;
-    }
-    let world = locked();
-    let helper = world.keep.path().join("credential-helper");
-    program(&helper, &format!("test $1 = get && printf 'username=pat\\npassword={CANARY}\\n' || true"));
-    world.clone.git(&["config", "--add", "credential.helper", helper.to_str().unwrap()]);
-    assert_eq!(run(&mut command(&[], &world)).1, "Pushed None");
-}
-
-/// Asserts that no file below a folder holds a text.
-fn assert_nowhere(folder: &Path, texts: &[&str]) {
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in std::fs::read_dir(folder).unwrap() {
-            let path: PathBuf = entry.unwrap().path();
-            if path.is_symlink() {
-                continue;
-            }
-            if path.is_dir() {
-                folders.push(path);
-                continue;
-            }
-            let bytes = std::fs::read(&path).unwrap();
-            for text in texts {
-                let is_there = bytes.windows(text.len()).any(|window| window == text.as_bytes());
-                assert!(!is_there, "`{text}` is in {}", path.display());
-            }
-        }
-    }
+    let setup = setup_requiring_token();
+    let helper = setup.local.top().join("credential-helper");
+    script(&helper, &format!("test $1 = get && printf 'username=pat\\npassword={CANARY}\\n' || true"));
+    setup.local.git(&["config", "--add", "credential.helper", helper.to_str().unwrap()]);
+    assert_eq!(run_child(&mut push_command(&[], &setup.local.repo())).value(), "Pushed");
 }
 
 #[test]
 fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
-    if !can_serve("a_token_is_in_the_environment_of_git_and_nowhere_else") {
-        return;
-    }
-    let world = locked();
-    let top = world.keep.path().canonicalize().unwrap();
-    let header = header();
+    let setup = setup_requiring_token();
+    let temp_dir = setup.local.top();
+    let header = authorization();
     let encoded = header.split_once(' ').unwrap().1;
-    // A server that repeats what it was sent.
-    hook(&world.bare, "post-receive", &format!("echo 'got {header} of pat:{CANARY}' >&2; env >&2"));
+
+    // The server echoes the credentials back to the client.
+    install_hook(&setup.origin, "post-receive", &format!("echo 'got {header} of pat:{CANARY}' >&2; env >&2"));
+
+    // A wrapper around git records its arguments and environment.
     let log = tempfile::NamedTempFile::new().unwrap();
-    let real = Repo::at(world.clone.dir.clone()).git(&["--exec-path"]);
+    let exec_path = setup.local.git(&["--exec-path"]);
     let wrapper = format!(
-        "echo \"argv: $*\" >> '{0}'\nenv | sed 's/^/env: /' >> '{0}'\nexec '{real}/git' \"$@\"",
+        "echo \"argv: $*\" >> '{0}'\nenv | sed 's/^/env: /' >> '{0}'\nexec '{exec_path}/git' \"$@\"",
         log.path().display()
     );
-    std::fs::create_dir(top.join("bin")).unwrap();
-    program(&top.join("bin/git"), &wrapper);
-    let mut command = command(&[], &world);
+    std::fs::create_dir(temp_dir.join("bin")).unwrap();
+    script(&temp_dir.join("bin/git"), &wrapper);
+
+    let mut command = push_command(&[], &setup.local.repo());
     command
-        .env("PATH", path_with(top.join("bin").to_str().unwrap()))
+        .env("PATH", prepend_to_path(temp_dir.join("bin").to_str().unwrap()))
         .env("GIT_TRACE_CURL", "1")
         .env("GIT_TRACE_REDACT", "0");
     command.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", "http.extraHeader");
     command.env("GIT_CONFIG_VALUE_0", format!("Authorization: {header}"));
-    let (text, said) = run(&mut command);
-    assert_eq!(said, "Pushed None");
+
+    let child = run_child(&mut command);
+    assert_eq!(child.value(), "Pushed");
+
     let log = std::fs::read_to_string(log.path()).unwrap();
     let argv: Vec<&str> = log.lines().filter_map(|line| line.strip_prefix("argv: ")).collect();
     assert!(argv.iter().any(|line| line.contains(" push --porcelain ")), "{argv:?}");
     assert!(argv.iter().all(|line| !line.contains(encoded) && !line.contains(CANARY)), "{argv:?}");
+
     let env: Vec<&str> = log.lines().filter(|line| line.contains(encoded)).collect();
     assert!(!env.is_empty() && env.iter().all(|line| line.starts_with("env: GIT_CONFIG_VALUE_0=")), "{env:?}");
-    assert!(!text.contains(encoded) && !text.contains(CANARY), "{text}");
-    assert_nowhere(&world.clone.dir, &[CANARY, encoded]);
+    assert!(!child.output.contains(encoded) && !child.output.contains(CANARY), "{}", child.output);
+    assert_no_file_contains(&setup.local.repo(), &[CANARY, encoded]);
 }
 
+#[test_with::executable(strace)]
 #[test]
 fn no_argument_of_any_child_holds_a_token() {
-    if !can_serve("no_argument_of_any_child_holds_a_token") {
-        return;
-    }
-    if std::process::Command::new("strace").arg("-V").output().is_err() {
-        skip(None, "no_argument_of_any_child_holds_a_token", "no `strace` on this machine");
-        return;
-    }
-    let world = locked();
-    let log = world.keep.path().join("strace");
-    let through = ["strace", "-f", "-qq", "-s", "65536", "-e", "trace=execve", "-o", log.to_str().unwrap()];
-    let header = header();
-    let mut command = command(&through, &world);
+    let setup = setup_requiring_token();
+    let log = setup.local.top().join("strace");
+    let strace = ["strace", "-f", "-qq", "-s", "65536", "-e", "trace=execve", "-o", log.to_str().unwrap()];
+    let header = authorization();
+
+    let mut command = push_command(&strace, &setup.local.repo());
     command.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", "http.extraHeader");
     command.env("GIT_CONFIG_VALUE_0", format!("Authorization: {header}"));
-    let (text, said) = run(&mut command);
-    if text.contains("ptrace") {
-        skip(None, "no_argument_of_any_child_holds_a_token", "nothing may be traced on this machine");
-        return;
-    }
-    assert_eq!(said, "Pushed None");
+    assert_eq!(run_child(&mut command).value(), "Pushed");
+
     let log = std::fs::read_to_string(log).unwrap();
     assert!(log.contains("git-remote-http") && log.contains("--porcelain"), "{log}");
     assert!(!log.contains(CANARY) && !log.contains(header.split_once(' ').unwrap().1), "{log}");
 }
 
 #[test]
-fn runs_nothing_that_a_repository_holds() {
-    if !can_serve("runs_nothing_that_a_repository_holds") {
-        return;
-    }
-    let world = World::http();
-    let marker = world.keep.path().join("ran");
+fn runs_no_hook_filter_or_program_from_the_repository() {
+    let setup = PushSetup::with_http_remote();
+    let marker = setup.local.top().join("ran");
+
+    // Each script records its name if it is run.
     let touch = format!("echo \"$0\" >> '{}'", marker.display());
     for name in
         ["pre-push", "reference-transaction", "post-checkout", "pre-auto-gc", "post-merge", "fsmonitor-watchman"]
     {
-        hook(&world.clone, name, &touch);
+        install_hook(&setup.local, name, &touch);
     }
-    let folder = world.clone.dir.join("hooks");
+    let folder = setup.local.repo().join("hooks");
     std::fs::create_dir(&folder).unwrap();
-    program(&folder.join("pre-push"), &touch);
-    // A work tree that brings programs of the names that git looks for.
+    script(&folder.join("pre-push"), &touch);
+
+    // The work tree has scripts named like the programs that a push needs.
     for name in ["git", "git-remote-http", "ssh", "gpg"] {
-        program(&world.clone.dir.join(name), &touch);
+        script(&setup.local.repo().join(name), &touch);
     }
-    world.clone.write(".gitattributes", "* filter=evil diff=evil merge=evil\n");
-    world.clone.write(".gitmodules", "[submodule \"a\"]\n\tpath = a\n\turl = ../bare.git\n\tupdate = !touch ran\n");
-    world.clone.git(&["-c", "core.hooksPath=/dev/null", "add", "-A"]);
-    world.clone.git(&["-c", "core.hooksPath=/dev/null", "commit", "-q", "-m", "content"]);
-    world.clone.git(&["-c", "core.hooksPath=/dev/null", "push", "-q", "origin", "main"]);
+    setup.local.write(".gitattributes", "* filter=evil diff=evil merge=evil\n");
+    setup.local.write(".gitmodules", "[submodule \"a\"]\n\tpath = a\n\turl = ../bare.git\n\tupdate = !touch ran\n");
+
+    setup.local.git(&["-c", "core.hooksPath=/dev/null", "add", "-A"]);
+    setup.local.git(&["-c", "core.hooksPath=/dev/null", "commit", "-q", "-m", "content"]);
+    setup.local.git(&["-c", "core.hooksPath=/dev/null", "push", "-q", "origin", "main"]);
     for (key, value) in [
         ("core.hooksPath", "hooks"),
         ("core.fsmonitor", ".git/hooks/fsmonitor-watchman"),
@@ -213,57 +178,66 @@ fn runs_nothing_that_a_repository_holds() {
         ("submodule.recurse", "true"),
         ("fetch.prune", "true"),
     ] {
-        world.clone.git(&["config", key, value]);
+        setup.local.git(&["config", key, value]);
     }
-    world.clone.git(&["-c", "core.hooksPath=/dev/null", "tag", "-a", "-m", "v1", "v1"]);
+    setup.local.git(&["-c", "core.hooksPath=/dev/null", "tag", "-a", "-m", "v1", "v1"]);
+
+    // Any hook that ran so far was started by the setup, not by leeward.
     if marker.exists() {
         std::fs::remove_file(&marker).unwrap();
     }
-    let mut command = command(&[], &world);
-    command.env("PATH", path_with("."));
-    assert_eq!(run(&mut command).1, "Pushed None");
+    let mut command = push_command(&[], &setup.local.repo());
+    command.env("PATH", prepend_to_path("."));
+    assert_eq!(run_child(&mut command).value(), "Pushed");
     assert!(!marker.exists(), "{}", std::fs::read_to_string(&marker).unwrap());
-    let names = world.bare.git(&["for-each-ref", "--format=%(refname)"]);
-    assert_eq!(names, "refs/heads/leeward/minio-a/protect\nrefs/heads/main", "no tag goes with it");
+
+    let names = setup.origin.git(&["for-each-ref", "--format=%(refname)"]);
+    assert_eq!(names, "refs/heads/leeward/minio-a/protect\nrefs/heads/main", "the tag is not pushed");
 }
 
 #[test]
-fn says_what_to_install_where_git_is_missing_or_too_old() {
-    let world = World::local();
-    let folder = world.keep.path().join("bin");
+fn reports_a_missing_or_outdated_git() {
+    let setup = PushSetup::with_file_remote();
+    let folder = setup.local.top().join("bin");
     std::fs::create_dir(&folder).unwrap();
-    let (_, said) = run(command(&[], &world).env("PATH", &folder));
-    assert_eq!(said, "outside Some(\"install git 2.31 or newer\") program `git` is not in PATH");
-    program(&folder.join("git"), "echo git version 2.17.1");
-    let (_, said) = run(command(&[], &world).env("PATH", &folder));
-    assert_eq!(said, "outside Some(\"install git 2.31 or newer\") `git version 2.17.1` is too old");
+    let assert_push_fails = |message: &str| {
+        let error = run_child(push_command(&[], &setup.local.repo()).env("PATH", &folder)).error();
+        assert_eq!([error.kind, error.hint, error.message], ["outside", "install git 2.31 or newer", message]);
+    };
+
+    assert_push_fails("program `git` is not in PATH");
+    script(&folder.join("git"), "echo git version 2.17.1");
+    assert_push_fails("`git version 2.17.1` is too old");
 }
 
 #[test]
-fn goes_by_the_ssh_of_the_user_and_lets_it_ask_nothing() {
-    let world = World::local();
-    let log = world.keep.path().join("ssh.log");
-    let bin = world.keep.path().join("bin");
+fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
+    let setup = PushSetup::with_file_remote();
+    let log = setup.local.top().join("ssh.log");
+    let bin = setup.local.top().join("bin");
     std::fs::create_dir(&bin).unwrap();
-    // Runs on this machine what it is asked to run on the other.
+
+    // The fake ssh logs its arguments and runs the remote command locally.
     let ssh = format!(
         "echo \"$0 $* $SSH_ASKPASS_REQUIRE\" >> '{}'\nfor last; do :; done\nexec sh -c \"$last\"",
         log.display()
     );
     for name in ["ssh", "own-ssh"] {
-        program(&bin.join(name), &ssh);
+        script(&bin.join(name), &ssh);
     }
-    world.clone.git(&["remote", "set-url", "origin", &format!("git@host.invalid:{}", world.bare.dir.display())]);
-    let path = path_with(bin.to_str().unwrap());
-    assert_eq!(run(command(&[], &world).env("PATH", &path)).1, "Pushed None");
+    setup.local.git(&["remote", "set-url", "origin", &format!("git@host.invalid:{}", setup.origin.repo().display())]);
+    let path = prepend_to_path(bin.to_str().unwrap());
+    assert_eq!(run_child(push_command(&[], &setup.local.repo()).env("PATH", &path)).value(), "Pushed");
+
     let lines = std::fs::read_to_string(&log).unwrap();
-    let is_quiet = |line: &str| line.contains("/ssh -oBatchMode=yes ") && line.ends_with(" force");
-    assert!(lines.lines().all(is_quiet) && lines.contains("git-receive-pack"), "{lines}");
+    let cannot_prompt = |line: &str| line.contains("/ssh -oBatchMode=yes ") && line.ends_with(" force");
+    assert!(lines.lines().all(cannot_prompt) && lines.contains("git-receive-pack"), "{lines}");
 
     std::fs::remove_file(&log).unwrap();
-    world.bare.git(&["update-ref", "-d", "refs/heads/leeward/minio-a/protect"]);
-    world.clone.git(&["config", "core.sshCommand", "own-ssh -F none"]);
-    assert_eq!(run(command(&[], &world).env("PATH", &path)).1, "Pushed None");
+    setup.origin.git(&["update-ref", "-d", "refs/heads/leeward/minio-a/protect"]);
+    setup.local.git(&["config", "core.sshCommand", "own-ssh -F none"]);
+    assert_eq!(run_child(push_command(&[], &setup.local.repo()).env("PATH", &path)).value(), "Pushed");
+
     let lines = std::fs::read_to_string(&log).unwrap();
     assert!(lines.lines().all(|line| line.contains("/own-ssh -F none ") && !line.contains("BatchMode")), "{lines}");
 }

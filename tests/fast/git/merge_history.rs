@@ -1,0 +1,90 @@
+//! Tests how the adapter reads from the history of the base whether a proposal was merged, squashed or reverted.
+
+use leeward::git::{Landing, Repository};
+
+use crate::git::fixture::{BRANCH, INCIDENT, OVERLAY, TestRepoExt as _, propose, sample_changes, sample_repo};
+use crate::support::repo::TestRepo;
+
+/// Looks up the sample proposal in the history of `main`.
+fn merge_state(repo: &Repository) -> Landing {
+    let base = repo.base(Some("main")).unwrap().commit;
+    repo.landing(&base, OVERLAY, INCIDENT, &|bytes| bytes.starts_with(b"kind: Incident")).unwrap()
+}
+
+/// Returns the commit that added the proposal to `main`, and its merge commit. Panics if it is not merged.
+fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
+    match merge_state(&repo.open()) {
+        Landing::Stands { commit, merge } => (commit.map(|commit| commit.id), merge.map(|merge| merge.id)),
+        other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn finds_the_proposal_and_its_merge_below_later_commits() {
+    let repo = sample_repo();
+    assert_eq!(merge_state(&repo.open()), Landing::Never);
+
+    let (_, proposal) = propose(&repo.open(), "main", &sample_changes()).unwrap();
+    repo.write("docs/between.md", "x\n");
+    repo.commit("between");
+    repo.git(&["merge", "-q", "--no-ff", "-m", "merge", BRANCH]);
+    let merge = repo.rev_parse("main");
+    repo.write("docs/later.md", "x\n");
+    repo.commit("later");
+    assert_eq!(commit_and_merge_ids(&repo), (Some(proposal.id.clone()), Some(merge)));
+
+    let base = repo.open().base(Some("main")).unwrap().commit;
+    assert_eq!(repo.open().newest_ours(&base, INCIDENT).unwrap(), Some(proposal));
+    assert_eq!(repo.open().newest_ours(&base, "other").unwrap(), None);
+}
+
+#[test]
+fn a_fast_forward_a_squash_and_a_root_commit_have_no_merge_commit() {
+    let forward = sample_repo();
+    let (_, proposal) = propose(&forward.open(), "main", &sample_changes()).unwrap();
+    forward.git(&["merge", "-q", "--ff-only", BRANCH]);
+    assert_eq!(commit_and_merge_ids(&forward), (Some(proposal.id), None));
+
+    let squashed = sample_repo();
+    propose(&squashed.open(), "main", &sample_changes()).unwrap();
+    squashed.git(&["merge", "-q", "--squash", BRANCH]);
+    let id = squashed.commit("squashed");
+    assert_eq!(commit_and_merge_ids(&squashed), (Some(id), None));
+
+    let first = TestRepo::empty();
+    first.write(OVERLAY, "kind: Incident\n");
+    let id = first.commit("first");
+    assert_eq!(commit_and_merge_ids(&first), (Some(id), None));
+}
+
+#[test]
+fn finds_a_revert_and_the_revert_of_that_revert() {
+    let repo = sample_repo();
+    propose(&repo.open(), "main", &sample_changes()).unwrap();
+    repo.git(&["merge", "-q", "--no-ff", "-m", "merge", BRANCH]);
+    repo.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
+    let revert = repo.rev_parse("main");
+    repo.write("docs/later.md", "x\n");
+    repo.commit("later");
+    match merge_state(&repo.open()) {
+        Landing::TakenOut(commit) => assert_eq!((commit.id, commit.summary.as_str()), (revert, "Revert \"merge\"")),
+        other => panic!("{other:?}"),
+    }
+    repo.git(&["revert", "--no-edit", "HEAD~1"]);
+    assert_eq!(commit_and_merge_ids(&repo), (Some(repo.rev_parse("main")), None));
+}
+
+#[test]
+fn the_oldest_commit_of_a_shallow_clone_is_not_mistaken_for_the_merge() {
+    let repo = sample_repo();
+    propose(&repo.open(), "main", &sample_changes()).unwrap();
+    repo.git(&["merge", "-q", "--no-ff", "-m", "merge", BRANCH]);
+    for number in ["1", "2"] {
+        repo.write("docs/later.md", number);
+        repo.commit("later");
+    }
+    let shallow = repo.clone_to("shallow", &["--depth", "2"]).with_local_settings();
+    assert_eq!(commit_and_merge_ids(&shallow), (None, None));
+    assert_eq!(shallow.open().commit_by_id(&repo.rev_parse("main~3")), None);
+    assert_eq!(repo.open().commit_by_id("no id"), None);
+}

@@ -1,0 +1,138 @@
+//! Tests proposals that hit a read-only repository, a full disk or SIGKILL. The repository must stay intact, and the
+//! next run must succeed.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use leeward::git::Outcome;
+
+use crate::git::child_process::{PROPOSE_TEST, child_command, propose_command, run_child};
+use crate::git::fixture::{BRANCH, TestRepoExt as _, propose, sample_changes, sample_repo};
+use crate::support::repo::TestRepo;
+
+fn run_shell(dir: &Path, line: &str) {
+    assert!(Command::new("sh").current_dir(dir).args(["-ec", line]).status().unwrap().success(), "{line}");
+}
+
+/// Asserts that `git for-each-ref` still prints `branches` and that the repository is not corrupt.
+fn assert_unchanged(repo: &TestRepo, branches: &str) {
+    assert_eq!(repo.git(&["for-each-ref"]), branches);
+    repo.assert_fsck_passes();
+}
+
+/// Asserts that a child process failed because of its environment, with a message that contains `expected`.
+#[track_caller]
+fn assert_write_fails(child: &mut Command, expected: &str) {
+    let error = run_child(child).error();
+    assert_eq!(error.kind, "outside", "{error:?}");
+    assert!(error.message.contains(expected), "{error:?}");
+}
+
+#[test]
+fn reports_a_read_only_repository() {
+    let repo = sample_repo();
+    let branches = repo.git(&["for-each-ref"]);
+    let temp_dir = repo.top();
+    let is_root = std::fs::metadata(temp_dir).unwrap().uid() == 0;
+
+    let mut child = if is_root {
+        // Root ignores permission bits, so the child runs as the user `nobody`. It needs a readable copy of this binary.
+        let binary = temp_dir.join("test-binary");
+        assert!(Command::new("cp").arg(std::env::current_exe().unwrap()).arg(&binary).status().unwrap().success());
+
+        run_shell(temp_dir, "chown -R 65534:65534 repo && chmod 755 . test-binary");
+
+        let setpriv = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
+        child_command(&setpriv, &binary, PROPOSE_TEST, &repo.repo())
+    } else {
+        propose_command(&[], &repo.repo())
+    };
+
+    run_shell(&repo.repo(), "find .git/objects -type d -exec chmod a-w {} +");
+    assert_write_fails(&mut child, "failed to write the object of `clusters/prod/");
+
+    run_shell(&repo.repo(), "find .git/objects -type d -exec chmod u+w {} + && chmod a-w .git/refs/heads");
+    assert_write_fails(&mut child, &format!("failed to move branch `{BRANCH}`"));
+
+    run_shell(&repo.repo(), "chmod u+w .git/refs/heads");
+    if is_root {
+        run_shell(temp_dir, "chown -R 0:0 repo");
+    }
+    assert_unchanged(&repo, &branches);
+
+    propose(&repo.open(), "main", &sample_changes()).unwrap();
+}
+
+#[test]
+fn reports_an_exceeded_file_size_limit() {
+    let repo = sample_repo();
+    let branches = repo.git(&["for-each-ref"]);
+    let mut child = propose_command(&["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"], &repo.repo());
+    assert_write_fails(&mut child, "failed to write the object of `clusters/prod/");
+    assert_unchanged(&repo, &branches);
+
+    propose(&repo.open(), "main", &sample_changes()).unwrap();
+}
+
+#[test]
+#[ignore = "needs root, to mount a tmpfs"]
+fn reports_a_full_disk() {
+    let repo = sample_repo();
+    let mount = repo.top().join("small");
+    std::fs::create_dir(&mount).unwrap();
+    let trial = Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "tmpfs"]).arg(&mount).output();
+    assert!(trial.is_ok_and(|output| output.status.success()), "this test needs permission to mount a tmpfs");
+
+    // Copy the repository to a small disk, fill the disk, run the child, and copy the repository out for inspection.
+    let line = format!(
+        "mount -t tmpfs -o size=4m tmpfs {0} && cp -a {1} {0}/repo && (cat /dev/zero > {0}/fill || true) 2>&- ; \
+         {{ \"$@\"; }} 2>&1 | cat; rm {0}/fill; cp -a {0}/repo {0}.after",
+        mount.display(),
+        repo.repo().display()
+    );
+    let mut child = propose_command(&["unshare", "-m", "sh", "-c", &line, "sh"], &mount.join("repo"));
+    assert_write_fails(&mut child, "No space left on device");
+
+    let after = repo.sibling("small.after");
+    assert_unchanged(&after, &repo.git(&["for-each-ref"]));
+
+    propose(&after.open(), "main", &sample_changes()).unwrap();
+}
+
+#[test]
+fn the_next_run_makes_the_same_commit_after_a_kill() {
+    let expected = propose(&sample_repo().open(), "main", &sample_changes()).unwrap().1;
+    let mut killed = 0;
+    let mut locked = 0;
+    let mut round: u64 = 0;
+
+    // Try 20 growing delays. If the child always finished first, go on with shorter and shorter ones.
+    while round < 20 || (killed == 0 && round < 60) {
+        let repo = sample_repo();
+        let before = repo.work_tree_snapshot();
+        let mut child = propose_command(&[], &repo.repo()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let delay_micros = if round < 20 { 2_000 + 700 * round } else { 50 * (60 - round) };
+        std::thread::sleep(Duration::from_micros(delay_micros));
+        round += 1;
+        child.kill().unwrap();
+        killed += usize::from(!child.wait().unwrap().success());
+        assert_eq!(before, repo.work_tree_snapshot());
+        repo.assert_fsck_passes();
+
+        let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+        if lock.exists() {
+            locked += 1;
+            std::fs::remove_file(&lock).unwrap();
+        }
+        let (outcome, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
+        assert!(matches!(outcome, Outcome::New | Outcome::AlreadyProposed(_)), "{outcome:?}");
+        assert_eq!(commit.id.as_str(), expected.id.as_str());
+        assert_eq!(repo.rev_parse(BRANCH).as_str(), expected.id.as_str());
+        repo.assert_fsck_passes();
+    }
+    assert!(killed > 0, "every run of {round} ended before it could be killed");
+
+    eprintln!("{round} rounds: {killed} killed before the end, {locked} holding the lock");
+}
