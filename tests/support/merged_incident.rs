@@ -1,131 +1,130 @@
-//! A repository with a proposal, and an API server on which Flux and the operator did their part: what tests start from.
+//! A failover of the example cluster `pxc-a/cluster1` from `minio-a` to `minio-b`, in Git and on a fake API server.
+//!
+//! [`IncidentFixture`] proposes and merges the failover, and then creates the objects that Flux and the Percona operator
+//! would create. The incident's id is `minio-a-1122`.
 
 use serde_json::{Value, json};
 
-use crate::support::kube_api::Api;
-use crate::support::repo::{NOW, Run, World};
+use crate::support::gitops::FAILOVER;
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::repo::{NOW, Run, TestRepo};
 
-/// The branch of its first stage.
-pub(crate) const BRANCH: &str = "leeward/minio-a-1122/protect";
-/// The path of the cluster.
+/// The branch with the incident's first stage.
+pub(crate) const PROTECT_BRANCH: &str = "leeward/minio-a-1122/protect";
+// RENAME: CLUSTER_PATH
 pub(crate) const CLUSTER: &str = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusters/cluster1";
-/// The path of Flux' object.
-pub(crate) const KUSTOMIZATION: &str =
+pub(crate) const KUSTOMIZATION_PATH: &str =
     "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/pxc-a";
-/// The path of its source.
-pub(crate) const SOURCE: &str = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/gitops";
-/// The path of the first test backup.
-pub(crate) const BACKUP: &str =
+/// The `GitRepository` that the Flux `Kustomization` reads.
+pub(crate) const SOURCE_PATH: &str = "/apis/source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories/gitops";
+/// The first Backup that `verify --test-backup` creates.
+pub(crate) const TEST_BACKUP_PATH: &str =
     "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups/leeward-minio-a-1122-1";
 
-/// A repository and an API server.
-pub(crate) struct Scene {
-    /// The repository.
-    pub(crate) world: World,
-    /// The server.
-    pub(crate) api: Api,
+pub(crate) struct IncidentFixture {
+    pub(crate) repo: TestRepo,
+    pub(crate) api: FakeKubeApi,
 }
 
-impl Scene {
-    /// Returns the example repository with the failover of cluster A on its branch, not merged; the cluster as before.
+impl IncidentFixture {
+    /// The failover is on its branch but not merged, so the live cluster is unchanged.
     pub(crate) fn proposed() -> Self {
-        Self::of(|_| {})
+        Self::proposed_after(|_| {})
     }
 
-    /// Returns the same with a base that is changed first.
-    pub(crate) fn of(change: impl FnOnce(&World)) -> Self {
-        let world = World::gitops();
-        change(&world);
-        let flags = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
-        let proposed = world.leeward(&flags);
-        assert_eq!(proposed.code, 0, "{}", proposed.stderr);
-        let base = world.git(&["rev-parse", "main"]);
-        let api = Api::start(vec![live(&world, "main"), kustomization(&base), source(&base)]);
-        Self { world, api }
+    /// Like [`Self::proposed`], but edits the repository before the proposal.
+    pub(crate) fn proposed_after(edit_base: impl FnOnce(&TestRepo)) -> Self {
+        let repo = TestRepo::gitops();
+        edit_base(&repo);
+        repo.leeward(&FAILOVER).success();
+
+        let base = repo.rev_parse("main");
+        let api = FakeKubeApi::start(vec![live(&repo, "main"), kustomization(&base), source(&base)]);
+        Self { repo, api }
     }
 
-    /// Returns the same merged and applied by Flux, the operator through with it, and no backup yet.
+    /// The failover is merged and applied, and the operator has observed it. No backup exists yet.
     pub(crate) fn applied() -> Self {
-        let scene = Self::proposed();
-        scene.merge_and_apply();
-        scene
+        let fixture = Self::proposed();
+        fixture.merge_and_apply();
+        fixture
     }
 
-    /// Merges the proposal; Flux and the operator do their part.
     pub(crate) fn merge_and_apply(&self) {
         let merge = self.merge();
         self.apply(&merge);
     }
 
-    /// Merges the proposal and returns the merge.
+    /// Merges the proposal and returns the id of the merge commit.
     pub(crate) fn merge(&self) -> String {
-        self.world.git(&["merge", "-q", "--no-ff", "-m", "Merge the failover", BRANCH]);
-        self.world.git(&["rev-parse", "main"])
+        self.repo.git(&["merge", "-q", "--no-ff", "-m", "Merge the failover", PROTECT_BRANCH]);
+        self.repo.rev_parse("main")
     }
 
-    /// Has the target name another Secret, proposed, merged and applied.
-    pub(crate) fn with_another_secret(&self) {
-        self.world.replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
-        self.world.commit("Another Secret");
-        let flags = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
-        let run = self.world.leeward(&[&flags[..], &["--incident", "minio-a-1122"]].concat());
-        assert_eq!(run.code, 0, "{run:?}");
+    /// Revises the failover to use another Secret for the new storage, and merges and applies that revision.
+    pub(crate) fn change_target_secret(&self) {
+        self.repo.replace("leeward.yaml", "minio-b-credentials", "minio-b-keys-2");
+        self.repo.commit("Another Secret");
+        self.repo.leeward(&[&FAILOVER[..], &["--incident", "minio-a-1122"]].concat()).success();
         self.merge_and_apply();
     }
 
-    /// Dates the tip of the base again and returns it.
-    pub(crate) fn dated(&self, at: &str) -> String {
-        let amend =
-            ["-c", "user.name=A Person", "-c", "user.email=person@example.com", "commit", "-q", "--amend", "--no-edit"];
-        let mut git = std::process::Command::new("git");
-        git.current_dir(self.world.repo())
-            .args(amend)
-            .env("GIT_COMMITTER_DATE", at)
-            .env("GIT_CONFIG_GLOBAL", "/dev/null");
+    /// Changes the committer date of the last commit on `main`, and returns its new id.
+    pub(crate) fn set_commit_date(&self, date: &str) -> String {
+        let mut git = self.repo.command_in_repo("git");
+        git.args(["commit", "-q", "--amend", "--no-edit"]).env("GIT_COMMITTER_DATE", date);
         assert!(git.status().unwrap().success());
-        self.world.git(&["rev-parse", "main"])
+        self.repo.rev_parse("main")
     }
 
-    /// Plays Flux and the operator: a revision is fetched, applied and observed.
+    /// Simulates that Flux fetches and applies a revision, and that the operator observes it.
     pub(crate) fn apply(&self, revision: &str) {
         self.api.put(source(revision));
         self.api.put(kustomization(revision));
-        self.api.put(live(&self.world, revision));
+        self.api.put(live(&self.repo, revision));
     }
 
-    /// Runs the verb with the usual flags.
-    pub(crate) fn verify(&self, more: &[&str]) -> Run {
-        self.verify_at(NOW, more)
+    /// Runs `leeward verify` against the fake API server, whose address becomes `SERVER` in the output.
+    pub(crate) fn verify(&self, flags: &[&str]) -> Run {
+        self.verify_at(NOW, flags)
     }
 
-    /// Runs the verb at another time.
-    pub(crate) fn verify_at(&self, now: &str, more: &[&str]) -> Run {
-        std::fs::write(self.world.top().join("kubeconfig"), self.api.kubeconfig()).unwrap();
-        let words = [&["verify", "--kubeconfig", "../kubeconfig"], more].concat();
-        let run = self.world.leeward_with(&words, &[("LEEWARD_NOW", now)]);
-        let plain = |text: &str| text.replace(&format!("127.0.0.1:{}", self.api.port), "SERVER");
-        Run { code: run.code, stdout: plain(&run.stdout), stderr: plain(&run.stderr) }
+    /// Like [`Self::verify`], with leeward's clock set to `now`.
+    pub(crate) fn verify_at(&self, now: &str, flags: &[&str]) -> Run {
+        std::fs::write(self.repo.top().join("kubeconfig"), self.api.kubeconfig()).unwrap();
+        let args = [&["verify", "--kubeconfig", "../kubeconfig"], flags].concat();
+        let run = self.repo.leeward_with(&args, &[("LEEWARD_NOW", now)]);
+        let mask_address = |text: &str| text.replace(&format!("127.0.0.1:{}", self.api.port), "SERVER");
+        Run { code: run.code, stdout: mask_address(&run.stdout), stderr: mask_address(&run.stderr) }
     }
 
-    /// Returns a text with commits by their names.
-    pub(crate) fn named(&self, text: &str) -> String {
+    /// Replaces short commit ids with `MERGE` (the merge), `OURS` (the proposal) and `BASE` (`main` before the merge).
+    pub(crate) fn mask_commit_ids(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (name, revision) in [("MERGE", "main"), ("OURS", BRANCH), ("BASE", "main~1")] {
-            let id = self.world.git(&["rev-parse", "--short=7", revision]);
+        for (name, revision) in [("MERGE", "main"), ("OURS", PROTECT_BRANCH), ("BASE", "main~1")] {
+            let id = self.repo.git(&["rev-parse", "--short=7", revision]);
             text = text.replace(&id, name);
         }
         text
     }
 }
 
-/// Returns the cluster as a revision builds it, seen by the operator.
-pub(crate) fn live(world: &World, revision: &str) -> Value {
-    let built = world.leeward(&["build", "clusters/prod-a/pxc", "--base", revision]);
+/// Builds the cluster at a revision, and adds the metadata and status that it would have once it is ready.
+// RENAME: applied_cluster
+pub(crate) fn live(repo: &TestRepo, revision: &str) -> Value {
+    let built = repo.leeward(&["build", "clusters/prod-a/pxc", "--base", revision]);
     assert_eq!(built.code, 0, "{}", built.stderr);
+
     let mut object: Value = serde_yaml::from_str(&built.stdout).unwrap();
     let metadata = json!({
-        "generation": 2, "resourceVersion": "7", "uid": "u-cluster", "creationTimestamp": "2026-11-01T00:00:00Z",
-        "labels": {"kustomize.toolkit.fluxcd.io/name": "pxc-a", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"},
+        "generation": 2,
+        "resourceVersion": "7",
+        "uid": "u-cluster",
+        "creationTimestamp": "2026-11-01T00:00:00Z",
+        "labels": {
+            "kustomize.toolkit.fluxcd.io/name": "pxc-a",
+            "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+        },
     });
     for (name, value) in metadata.as_object().unwrap() {
         object["metadata"][name.as_str()] = value.clone();
@@ -134,53 +133,110 @@ pub(crate) fn live(world: &World, revision: &str) -> Value {
     object
 }
 
-/// Returns Flux' object at a revision.
+/// Returns the Flux `Kustomization` after it has applied a revision, at 10:14:07.
+// RENAME: flux_kustomization
 pub(crate) fn kustomization(revision: &str) -> Value {
-    let at = format!("main@sha1:{revision}");
+    let applied_revision = format!("main@sha1:{revision}");
     let ready = json!({
-        "type": "Ready", "status": "True", "reason": "ReconciliationSucceeded",
-        "message": format!("Applied revision: {at}"), "lastTransitionTime": "2026-11-22T10:14:07Z",
+        "type": "Ready",
+        "status": "True",
+        "reason": "ReconciliationSucceeded",
+        "message": format!("Applied revision: {applied_revision}"),
+        "lastTransitionTime": "2026-11-22T10:14:07Z",
     });
     json!({
-        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
-        "metadata": {"name": "pxc-a", "namespace": "flux-system", "resourceVersion": "5", "generation": 1},
-        "spec": {"path": "./clusters/prod-a/pxc", "prune": true,
-            "sourceRef": {"kind": "GitRepository", "name": "gitops"}},
-        "status": {"lastAppliedRevision": at, "lastAttemptedRevision": at, "observedGeneration": 1, "conditions": [ready]},
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1",
+        "kind": "Kustomization",
+        "metadata": {
+            "name": "pxc-a",
+            "namespace": "flux-system",
+            "resourceVersion": "5",
+            "generation": 1,
+        },
+        "spec": {
+            "path": "./clusters/prod-a/pxc",
+            "prune": true,
+            "sourceRef": {"kind": "GitRepository", "name": "gitops"},
+        },
+        "status": {
+            "lastAppliedRevision": applied_revision,
+            "lastAttemptedRevision": applied_revision,
+            "observedGeneration": 1,
+            "conditions": [ready],
+        },
     })
 }
 
-/// Returns its source at a revision.
+/// Returns the Flux `GitRepository` after it has fetched a revision.
+// RENAME: flux_source
 pub(crate) fn source(revision: &str) -> Value {
     json!({
-        "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
+        "apiVersion": "source.toolkit.fluxcd.io/v1",
+        "kind": "GitRepository",
         "metadata": {"name": "gitops", "namespace": "flux-system", "resourceVersion": "5"},
         "spec": {"ref": {"branch": "main"}},
         "status": {"artifact": {"revision": format!("main@sha1:{revision}")}},
     })
 }
 
-/// Returns the Deployment of the collector for a storage, and how many of its pods are ready.
-pub(crate) fn collector(s3: &Value, ready: u32) -> Value {
-    let env = json!([{"name": "ACCESS_KEY_ID", "valueFrom": {"secretKeyRef": {"name": s3["credentialsSecret"]}}},
-        {"name": "ENDPOINT", "value": s3["endpointUrl"]}, {"name": "S3_BUCKET_URL", "value": s3["bucket"]}]);
-    json!({"apiVersion": "apps/v1", "kind": "Deployment",
-        "metadata": {"name": "cluster1-pitr", "namespace": "pxc-a", "generation": 1, "resourceVersion": "3"},
-        "spec": {"replicas": 1, "selector": {"matchLabels": {"app.kubernetes.io/component": "pitr"}},
-            "template": {"spec": {"containers": [{"name": "pitr", "env": env}]}}},
-        "status": {"observedGeneration": 1, "replicas": 1, "updatedReplicas": 1, "availableReplicas": ready}})
+/// Returns the Deployment of the binlog collector, which uploads to the storage with these `s3` settings.
+// RENAME: collector_deployment
+pub(crate) fn collector(s3: &Value, available_replicas: u32) -> Value {
+    let env = json!([
+        {"name": "ACCESS_KEY_ID", "valueFrom": {"secretKeyRef": {"name": s3["credentialsSecret"]}}},
+        {"name": "ENDPOINT", "value": s3["endpointUrl"]},
+        {"name": "S3_BUCKET_URL", "value": s3["bucket"]},
+    ]);
+    json!({
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {
+            "name": "cluster1-pitr",
+            "namespace": "pxc-a",
+            "generation": 1,
+            "resourceVersion": "3",
+        },
+        "spec": {
+            "replicas": 1,
+            "selector": {"matchLabels": {"app.kubernetes.io/component": "pitr"}},
+            "template": {"spec": {"containers": [{"name": "pitr", "env": env}]}},
+        },
+        "status": {
+            "observedGeneration": 1,
+            "replicas": 1,
+            "updatedReplicas": 1,
+            "availableReplicas": available_replicas,
+        },
+    })
 }
 
-/// Returns a pod of the collector whose container was started again and is in a state.
+/// Returns a pod of the binlog collector, with the given container state.
+// RENAME: collector_pod
 pub(crate) fn pod(name: &str, restarts: u32, state: &Value) -> Value {
-    let ended = if restarts > 0 { json!({"terminated": {"exitCode": 1, "reason": "Error"}}) } else { json!({}) };
-    json!({"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name, "namespace": "pxc-a",
-            "creationTimestamp": "2026-11-22T08:50:00Z", "labels": {"app.kubernetes.io/component": "pitr"}},
-        "status": {"phase": "Running",
-            "containerStatuses": [{"name": "pitr", "restartCount": restarts, "state": state, "lastState": ended}]}})
+    let last_state = if restarts > 0 { json!({"terminated": {"exitCode": 1, "reason": "Error"}}) } else { json!({}) };
+    json!({
+        "apiVersion": "v1",
+        "kind": "Pod",
+        "metadata": {
+            "name": name,
+            "namespace": "pxc-a",
+            "creationTimestamp": "2026-11-22T08:50:00Z",
+            "labels": {"app.kubernetes.io/component": "pitr"},
+        },
+        "status": {
+            "phase": "Running",
+            "containerStatuses": [{
+                "name": "pitr",
+                "restartCount": restarts,
+                "state": state,
+                "lastState": last_state,
+            }],
+        },
+    })
 }
 
-/// Returns the state of a container that runs since some time.
+/// Returns the state of a running container.
+// RENAME: running_since
 pub(crate) fn running(since: &str) -> Value {
     json!({"running": {"startedAt": since}})
 }

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use serde_json::{Value, json};
 
 use crate::support::http::{Request, Response, Server, closed_port};
-use crate::support::repo::World;
+use crate::support::repo::TestRepo;
 
 /// Credentials as environment variables. Every secret contains `sesame`, so that tests can search output for leaks.
 pub(crate) const KEY_VARIABLES: [(&str, &str); 2] =
@@ -103,6 +103,11 @@ impl FakeS3 {
         self
     }
 
+    /// Replaces all rules with one response for every request.
+    pub(crate) fn set_response(&self, response: Response) {
+        self.state.lock().unwrap().rules = vec![Box::new(move |_| Some(response.clone()))];
+    }
+
     pub(crate) fn endpoint(&self) -> String {
         self.server.url()
     }
@@ -167,21 +172,33 @@ pub(crate) fn dead_endpoint() -> String {
 
 /// Returns an entry of `spec.backup.storages` with the bucket `pxc` and the prefix `c1`.
 pub(crate) fn storage_spec(endpoint: &str, secret_name: &str) -> Value {
-    json!({"type": "s3", "s3": {"bucket": "pxc/c1", "endpointUrl": endpoint, "credentialsSecret": secret_name}})
+    json!({
+        "type": "s3",
+        "s3": {"bucket": "pxc/c1", "endpointUrl": endpoint, "credentialsSecret": secret_name},
+    })
 }
 
 /// Creates a repository with the cluster `pxc/db`. Its daily backup goes to the storage whose name sorts first.
-pub(crate) fn repo_with_storages(storages: &Value) -> World {
+pub(crate) fn repo_with_storages(storages: &Value) -> TestRepo {
     let first_storage = storages.as_object().unwrap().keys().next().unwrap();
     let cluster = json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db", "namespace": "pxc"},
-        "spec": {"crVersion": "1.20.0", "backup": {
-            "storages": storages,
-            "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": first_storage}],
-        }},
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBCluster",
+        "metadata": {"name": "db", "namespace": "pxc"},
+        "spec": {
+            "crVersion": "1.20.0",
+            "backup": {
+                "storages": storages,
+                "schedule": [{
+                    "name": "daily",
+                    "schedule": "0 3 * * *",
+                    "storageName": first_storage,
+                }],
+            },
+        },
     });
 
-    let repo = World::empty();
+    let repo = TestRepo::empty();
     repo.write("pxc/cluster.yaml", &cluster.to_string());
     repo.write("pxc/kustomization.yaml", "resources: [cluster.yaml]\n");
     repo.commit("first");

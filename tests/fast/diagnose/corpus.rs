@@ -1,5 +1,6 @@
-//! The corpus of logs in `tests/fixtures/logs/`: one folder a cause, one file an excerpt. `seen` was there while the rules
-//! were written, `held` was kept back. `cargo test --test fast it::diagnose_corpus -- --nocapture` prints the confusion matrix.
+//! Measures how well `diagnose` classifies the log excerpts in `tests/fixtures/logs/PART/CAUSE/`.
+//!
+//! `cargo test --test fast diagnose::corpus -- --nocapture` prints the confusion matrix.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -7,120 +8,141 @@ use std::path::{Path, PathBuf};
 
 use leeward::diagnose::{Cause, Diagnosis, Evidence, Scanner, Side, diagnose};
 
-/// Returns the folder of a part of the corpus.
-fn folder(part: &str) -> PathBuf {
+/// The rules were written with the excerpts in `seen`. Those in `held` were held out.
+const PARTS: [&str; 2] = ["seen", "held"];
+
+fn part_folder(part: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/logs").join(part)
 }
 
-/// Returns the sorted entries of a folder.
-fn entries(folder: &Path) -> Vec<PathBuf> {
-    let mut entries: Vec<PathBuf> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    entries.sort();
-    entries
+fn sorted_entries(folder: &Path) -> Vec<PathBuf> {
+    let mut paths: Vec<PathBuf> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
+    paths.sort();
+    paths
 }
 
-/// Returns what the bytes of one log say.
-fn judged(bytes: &[u8]) -> Diagnosis {
-    judged_at(bytes, &[])
+fn diagnose_log(bytes: &[u8]) -> Diagnosis {
+    diagnose_with_endpoints(bytes, &[])
 }
 
-/// Returns what the bytes of one log say where it is known at which places storages are.
-fn judged_at(bytes: &[u8], places: &[&str]) -> Diagnosis {
+/// Diagnoses a log, given the endpoints of the cluster's storages.
+fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
     let mut scanner = Scanner::new("log").pasted();
     scanner.feed(bytes);
-    let places = places.iter().map(|place| (*place).to_owned()).collect();
-    diagnose(&Evidence { logs: vec![scanner.finish()], places, ..Evidence::default() })
+    let endpoints = endpoints.iter().map(|endpoint| (*endpoint).to_owned()).collect();
+    diagnose(&Evidence { logs: vec![scanner.finish()], places: endpoints, ..Evidence::default() })
 }
 
-/// How often excerpts of one cause were taken for which.
-type Matrix = BTreeMap<Cause, BTreeMap<Cause, Vec<String>>>;
+/// The names of the excerpts, by expected cause and then by diagnosed cause.
+type ConfusionMatrix = BTreeMap<Cause, BTreeMap<Cause, Vec<String>>>;
 
-/// Returns the matrix of a part of the corpus.
-fn matrix(part: &str) -> Matrix {
-    let mut matrix = Matrix::new();
-    for cause in entries(&folder(part)) {
+fn confusion_matrix(part: &str) -> ConfusionMatrix {
+    let mut matrix = ConfusionMatrix::new();
+    for cause in sorted_entries(&part_folder(part)) {
         let name = cause.file_name().unwrap().to_str().unwrap();
-        let meant = Cause::ALL
+        let expected = Cause::ALL
             .iter()
             .copied()
             .find(|cause| cause.name() == name)
             .unwrap_or_else(|| panic!("no cause `{name}`"));
-        for excerpt in entries(&cause) {
-            let said = judged(&std::fs::read(&excerpt).unwrap()).leading.cause;
-            let shown = excerpt.file_stem().unwrap().to_str().unwrap().to_owned();
-            matrix.entry(meant).or_default().entry(said).or_default().push(shown);
+        for excerpt in sorted_entries(&cause) {
+            let actual = diagnose_log(&std::fs::read(&excerpt).unwrap()).leading.cause;
+            let excerpt_name = excerpt.file_stem().unwrap().to_str().unwrap().to_owned();
+            matrix.entry(expected).or_default().entry(actual).or_default().push(excerpt_name);
         }
     }
     matrix
 }
 
-/// Returns the matrix as people read it: a row a cause, what it was taken for, and the excerpts that were mistaken.
-fn shown(matrix: &Matrix) -> String {
+/// Formats one row per expected cause, with the names of the misclassified excerpts.
+fn format_matrix(matrix: &ConfusionMatrix) -> String {
     let mut text = String::new();
-    for (meant, said) in matrix {
-        let all: usize = said.values().map(Vec::len).sum();
-        let right = said.get(meant).map_or(0, Vec::len);
-        let wrong = said.iter().filter(|(cause, _)| *cause != meant);
+    for (expected, actual) in matrix {
+        let total: usize = actual.values().map(Vec::len).sum();
+        let correct = actual.get(expected).map_or(0, Vec::len);
+        let wrong = actual.iter().filter(|(cause, _)| *cause != expected);
         let wrong: Vec<String> =
             wrong.map(|(cause, names)| format!("{} ← {}", cause.name(), names.join(", "))).collect();
-        writeln!(text, "{:<20} {right:>2} of {all:>2}  {}", meant.name(), wrong.join("; ")).unwrap();
+        writeln!(text, "{:<20} {correct:>2} of {total:>2}  {}", expected.name(), wrong.join("; ")).unwrap();
     }
     text
 }
 
-/// Returns how many excerpts there are, how many were taken for what they are, and how many went to the wrong side of the
-/// line between database and all the rest.
-fn figures(matrix: &Matrix) -> (usize, usize, usize) {
-    let cells =
-        || matrix.iter().flat_map(|(meant, said)| said.iter().map(move |(cause, names)| (*meant, *cause, names.len())));
-    let all = cells().map(|(.., count)| count).sum();
-    let right = cells().filter(|(meant, said, _)| meant == said).map(|(.., count)| count).sum();
-    let is_database = |cause: Cause| cause.side() == Side::Database;
-    let crossed =
-        cells().filter(|(meant, said, _)| is_database(*meant) != is_database(*said) && said.side() != Side::None);
-    (all, right, crossed.map(|(.., count)| count).sum())
+#[derive(Debug, Default)]
+struct Accuracy {
+    total: usize,
+    correct: usize,
+    /// Excerpts that were wrongly blamed on the database, or wrongly blamed on something else than the database.
+    wrong_side: usize,
 }
 
-#[test]
-fn logs_are_taken_for_what_they_are() {
-    let mut all = 0;
-    let mut right = 0;
-    let mut crossed = 0;
-    for part in PARTS {
-        let matrix = matrix(part);
-        let figures = figures(&matrix);
-        println!("{part}: {} of {} exact, {} on the wrong side\n{}", figures.1, figures.0, figures.2, shown(&matrix));
-        (all, right, crossed) = (all + figures.0, right + figures.1, crossed + figures.2);
+impl Accuracy {
+    fn count(&mut self, matrix: &ConfusionMatrix) {
+        let is_database = |cause: &Cause| cause.side() == Side::Database;
+
+        for (expected, row) in matrix {
+            for (actual, excerpts) in row {
+                self.total += excerpts.len();
+                if actual == expected {
+                    self.correct += excerpts.len();
+                } else if is_database(expected) != is_database(actual) && actual.side() != Side::None {
+                    self.wrong_side += excerpts.len();
+                }
+            }
+        }
     }
-    assert!(all >= 80, "{all}");
-    assert!(right * 100 >= all * 95, "{right} of {all}");
-    assert_eq!(crossed, 0);
 }
 
 #[test]
-fn a_log_about_storages_that_are_elsewhere_never_leads_to_a_certain_cause_at_a_host() {
-    let excerpts = PARTS.iter().flat_map(|part| entries(&folder(part))).flat_map(|cause| entries(&cause));
+fn at_least_95_percent_of_the_excerpts_get_the_right_cause() {
+    let mut overall = Accuracy::default();
+
+    for part in PARTS {
+        let matrix = confusion_matrix(part);
+        overall.count(&matrix);
+
+        let mut accuracy = Accuracy::default();
+        accuracy.count(&matrix);
+        let Accuracy { total, correct, wrong_side } = accuracy;
+        println!("{part}: {correct} of {total} exact, {wrong_side} on the wrong side\n{}", format_matrix(&matrix));
+    }
+
+    assert!(overall.total >= 80, "{overall:?}");
+    assert!(overall.correct * 100 >= overall.total * 95, "{overall:?}");
+    assert_eq!(overall.wrong_side, 0);
+}
+
+#[test]
+fn errors_about_a_host_that_is_not_a_storage_become_notes() {
+    let excerpts =
+        PARTS.iter().flat_map(|part| sorted_entries(&part_folder(part))).flat_map(|cause| sorted_entries(&cause));
     for excerpt in excerpts {
         let bytes = std::fs::read(&excerpt).unwrap();
-        let plain = judged(&bytes).leading;
-        let Some(endpoint) = plain.endpoint.clone() else { continue };
-        assert_eq!(judged_at(&bytes, &[&endpoint, "minio.b.example:9000"]).leading, plain, "{}", excerpt.display());
-        let elsewhere = judged_at(&bytes, &["minio.b.example:9000"]);
-        let leads = elsewhere.leading.endpoint.is_some();
-        assert!(!leads && !elsewhere.notes.is_empty(), "{}: {elsewhere:?}", excerpt.display());
+        let baseline = diagnose_log(&bytes).leading;
+        let Some(endpoint) = baseline.endpoint.clone() else { continue };
+        assert_eq!(
+            diagnose_with_endpoints(&bytes, &[&endpoint, "minio.b.example:9000"]).leading,
+            baseline,
+            "{}",
+            excerpt.display()
+        );
+
+        let elsewhere = diagnose_with_endpoints(&bytes, &["minio.b.example:9000"]);
+        let blames_a_host = elsewhere.leading.endpoint.is_some();
+        assert!(!blames_a_host && !elsewhere.notes.is_empty(), "{}: {elsewhere:?}", excerpt.display());
     }
 }
 
-/// Wraps a line after so many characters, whatever stands there.
-fn cut(line: &str, width: usize) -> Vec<String> {
-    let all: Vec<char> = line.chars().collect();
-    if all.is_empty() { vec![String::new()] } else { all.chunks(width).map(|part| part.iter().collect()).collect() }
+/// Wraps a line at a fixed width, even inside a word.
+fn hard_wrap(line: &str, width: usize) -> Vec<String> {
+    let chars: Vec<char> = line.chars().collect();
+    if chars.is_empty() { vec![String::new()] } else { chars.chunks(width).map(|part| part.iter().collect()).collect() }
 }
 
 /// Wraps a line between its words, and cuts those that are longer than a line.
-fn filled(line: &str, width: usize) -> Vec<String> {
+fn word_wrap(line: &str, width: usize) -> Vec<String> {
     let mut lines = vec![String::new()];
-    for word in line.split(' ').flat_map(|word| cut(word, width)) {
+    for word in line.split(' ').flat_map(|word| hard_wrap(word, width)) {
         let last = lines.last_mut().unwrap();
         if last.is_empty() || last.chars().count() + 1 + word.chars().count() > width {
             lines.push(word);
@@ -132,63 +154,67 @@ fn filled(line: &str, width: usize) -> Vec<String> {
     lines
 }
 
-/// Returns a log as people paste it, by the name of what happened to it.
-fn pasted(log: &str) -> Vec<(&'static str, String)> {
+/// Returns named variants of a log, as terminals, editors and mail programs would mangle it.
+fn pasted_variants(log: &str) -> Vec<(&'static str, String)> {
     let lines: Vec<&str> = log.lines().collect();
-    let each = |change: &dyn Fn(usize, &str) -> String| {
+    let map_lines = |change: &dyn Fn(usize, &str) -> String| {
         lines.iter().enumerate().map(|(number, line)| change(number, line)).collect::<Vec<_>>().join("\n")
     };
-    let wrapped = |wrap: fn(&str, usize) -> Vec<String>, width| each(&|_, line| wrap(line, width).join("\n"));
+    let wrapped = |wrap: fn(&str, usize) -> Vec<String>, width| map_lines(&|_, line| wrap(line, width).join("\n"));
     let quoted = |text: String| text.lines().map(|line| format!("> {line}")).collect::<Vec<_>>().join("\n");
     vec![
-        ("cut at 80", wrapped(cut, 80)),
-        ("cut at 120", wrapped(cut, 120)),
-        ("filled to 80", wrapped(filled, 80)),
-        ("filled to 120", wrapped(filled, 120)),
-        ("cut at 80 without the spaces at ends", wrapped(cut, 80).replace(" \n", "\n")),
+        ("cut at 80", wrapped(hard_wrap, 80)),
+        ("cut at 120", wrapped(hard_wrap, 120)),
+        ("filled to 80", wrapped(word_wrap, 80)),
+        ("filled to 120", wrapped(word_wrap, 120)),
+        ("cut at 80 without the spaces at ends", wrapped(hard_wrap, 80).replace(" \n", "\n")),
         ("no-break spaces", log.replace(' ', "\u{a0}")),
-        ("cut at 80 with no-break spaces", wrapped(cut, 80).replace(' ', "\u{a0}")),
+        ("cut at 80 with no-break spaces", wrapped(hard_wrap, 80).replace(' ', "\u{a0}")),
         ("tabs to spaces", log.replace('\t', "        ")),
-        ("typographic quotes", each(&|_, line| line.replace('"', "\u{201d}").replace('\'', "\u{2019}"))),
-        ("prompts in front", each(&|_, line| format!("me@laptop:~$ {line}"))),
+        ("typographic quotes", map_lines(&|_, line| line.replace('"', "\u{201d}").replace('\'', "\u{2019}"))),
+        ("prompts in front", map_lines(&|_, line| format!("me@laptop:~$ {line}"))),
         ("typed above", format!("$ kubectl logs xb-1 | grep -i 'access denied'\n{log}")),
-        ("numbers of an editor", each(&|number, line| format!("{:>6}\t{line}", number + 1))),
-        ("numbers of grep", each(&|number, line| format!("{}:{line}", 2 * number + 7))),
+        ("numbers of an editor", map_lines(&|number, line| format!("{:>6}\t{line}", number + 1))),
+        ("numbers of grep", map_lines(&|number, line| format!("{}:{line}", 2 * number + 7))),
         ("quoted in a mail", quoted(log.to_owned())),
-        ("filled to 76 and quoted in a mail", quoted(wrapped(filled, 76))),
+        ("filled to 76 and quoted in a mail", quoted(wrapped(word_wrap, 76))),
         ("newest line first", lines.iter().rev().copied().collect::<Vec<_>>().join("\n")),
     ]
 }
 
 #[test]
 fn a_pasted_log_names_the_same_cause_or_none() {
-    let mut all = 0;
+    let mut total = 0;
     let mut same = 0;
-    let mut open = 0;
-    let mut other = Vec::new();
-    for excerpt in PARTS.iter().flat_map(|part| entries(&folder(part))).flat_map(|cause| entries(&cause)) {
+    let mut undecided = 0;
+    let mut misclassified = Vec::new();
+    for excerpt in
+        PARTS.iter().flat_map(|part| sorted_entries(&part_folder(part))).flat_map(|cause| sorted_entries(&cause))
+    {
         let Ok(log) = String::from_utf8(std::fs::read(&excerpt).unwrap()) else { continue };
         if log.contains('\0') {
             continue;
         }
-        let clean = judged(log.as_bytes()).leading.cause;
-        for (form, text) in pasted(&log) {
-            let said = judged(text.as_bytes()).leading.cause;
-            all += 1;
-            match said {
-                _ if said == clean => same += 1,
+        let clean = diagnose_log(log.as_bytes()).leading.cause;
+        for (form, text) in pasted_variants(&log) {
+            let actual = diagnose_log(text.as_bytes()).leading.cause;
+            total += 1;
+            match actual {
+                _ if actual == clean => same += 1,
                 Cause::CannotTell => {
-                    open += 1;
+                    undecided += 1;
                     println!("no cause any more: {form}, {}", excerpt.display());
                 }
-                _ => other.push(format!("{form}: {} instead of {}: {}", said.name(), clean.name(), excerpt.display())),
+                _ => misclassified.push(format!(
+                    "{form}: {} instead of {}: {}",
+                    actual.name(),
+                    clean.name(),
+                    excerpt.display()
+                )),
             }
         }
     }
-    println!("{all} pasted logs: {same} name the same cause, {open} none, {} another", other.len());
-    assert!(all > 1500 && same * 100 >= all * 95, "{same} of {all}");
-    assert!(other.is_empty(), "{}", other.join("\n"));
+    println!("{total} pasted logs: {same} name the same cause, {undecided} none, {} another", misclassified.len());
+    assert!(total > 1500 && same * 100 >= total * 95, "{same} of {total}");
+    assert!(misclassified.is_empty(), "{}", misclassified.join("\n"));
 }
-
-/// The parts of the corpus.
-const PARTS: [&str; 2] = ["seen", "held"];

@@ -1,13 +1,16 @@
-//! Tests of `leeward diagnose`.
+//! Tests of `leeward diagnose`, which finds the cause of failing backups from logs, storage probes and cluster objects.
 
-mod about;
-mod answers;
 mod corpus;
-mod from_here;
-mod git;
+mod live;
 mod logs;
-mod next;
-pub(crate) mod probe;
-pub(crate) mod storages;
+mod next_command;
+mod plan_input;
+mod plan_subject;
+mod probe;
+mod probe_limits;
+mod repository;
+mod saved_evidence;
+mod storages;
 mod tls_algorithms;
+mod unusual_servers;
 mod verbose;

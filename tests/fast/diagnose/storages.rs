@@ -1,157 +1,135 @@
-//! `diagnose --cluster` by Git alone: every storage of the cluster is asked with its own settings, the failed one is told
-//! apart from the others, and nothing is written unless asked for.
+//! Without a kubeconfig, `diagnose --cluster` probes each storage that Git defines for the cluster.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::diagnose::probe::{Answer, KEYS, plain, server, sound};
-use crate::support::repo::World;
-
-/// Returns the settings of an S3 storage.
-pub(crate) fn s3(endpoint: &str, secret: &str) -> Value {
-    json!({"type": "s3", "s3": {"bucket": "pxc/c1", "endpointUrl": endpoint, "credentialsSecret": secret}})
-}
-
-/// Returns the server of a URL with a bucket.
-pub(crate) fn origin(url: &str) -> &str {
-    url.strip_suffix("/pxc-a/c1").unwrap()
-}
-
-/// The address of a server that is not there.
-pub(crate) const NOBODY: &str = "http://127.0.0.1:1";
-
-/// Returns a repository with one cluster of these storages, whose schedule writes to the first.
-pub(crate) fn world(storages: &Value) -> World {
-    let world = World::empty();
-    let first = storages.as_object().unwrap().keys().next().unwrap();
-    let cluster = json!({
-        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBCluster", "metadata": {"name": "db", "namespace": "pxc"},
-        "spec": {"crVersion": "1.20.0", "backup": {
-            "storages": storages,
-            "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": first}],
-        }},
-    });
-    world.write("pxc/cluster.yaml", &cluster.to_string());
-    world.write("pxc/kustomization.yaml", "resources: [cluster.yaml]\n");
-    world.commit("first");
-    world
-}
-
-/// Returns a text on one line.
-pub(crate) fn one_line(text: &str) -> String {
-    text.split_whitespace().collect::<Vec<_>>().join(" ")
-}
+use crate::support::http::closed_port;
+use crate::support::kube_api::kubeconfig_for;
+use crate::support::repo::TestRepo;
+use crate::support::s3::{
+    FakeS3, KEY_FILE, KEY_VARIABLES, dead_endpoint, is_signed, minio_header_error, repo_with_storages, s3_error,
+    starts_with, storage_spec,
+};
+use crate::support::text::one_line;
 
 #[test]
-fn the_storage_that_failed_leads_and_one_that_answers_is_where_to() {
-    let (url, asked) = server(Box::new(sound));
-    let world =
-        world(&json!({"minio-a": s3(NOBODY, "a"), "minio-b": s3(origin(&url), "b"), "local": {"type": "filesystem"}}));
-    let run = world.leeward_with(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env"], &[]);
+fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
+    let storage = FakeS3::start();
+    let mut repo = repo_with_storages(&json!({
+        "minio-a": storage_spec(&dead_endpoint(), "a"),
+        "minio-b": storage.spec("b"),
+        "local": {"type": "filesystem"},
+    }));
+    repo.enable_details();
+    let run = repo.leeward_with(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env"], &[]);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
         run.stderr.contains("failed to read credentials `keys.env`") && run.stderr.contains("no such file"),
         "{run:?}"
     );
-    world.write("keys.env", "AWS_ACCESS_KEY_ID=sesame-key\nAWS_SECRET_ACCESS_KEY=sesame-secret\n");
-    let run = world.leeward(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env", "--save", "bundle"]);
+
+    repo.write("keys.env", KEY_FILE);
+    let run = repo.leeward(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env", "--save", "bundle"]);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
     assert!(run.stdout.starts_with("EndpointUnreachable: the storage does not answer (likely)\n"), "{run:?}");
-    let said = one_line(&run.stdout);
+
+    let output = one_line(&run.stdout);
     for part in [
         "from here `local`: not asked: a storage of type `filesystem`",
         "`minio-a`: EndpointUnreachable: name ok (127.0.0.1); connection refused, 3 times, so nothing more was asked",
         "`minio-b`: nothing wrong: name ok (127.0.0.1); connection ok; MinIO ok; bucket ok; list ok; clock +0 s; keys of file `keys.env`; no write tried;",
         "Next: leeward plan --cluster pxc/db --storage minio-a --to minio-b",
     ] {
-        assert!(said.contains(part), "{part}\n{said}");
+        assert!(output.contains(part), "{part}\n{output}");
     }
-    let asked = asked.lock().unwrap();
-    assert!(asked.iter().all(|line| line.starts_with("GET ") || line.starts_with("HEAD ")), "{asked:?}");
-    assert!(asked.iter().any(|line| line.contains("/pxc/?") && line.contains("prefix=c1%2F")), "{asked:?}");
+    let requests = storage.request_lines();
+    assert!(requests.iter().all(|line| line.starts_with("GET ") || line.starts_with("HEAD ")), "{requests:?}");
+    assert!(requests.iter().any(|line| line.contains("/pxc/?") && line.contains("prefix=c1%2F")), "{requests:?}");
     assert!(!run.stdout.contains("sesame"), "{run:?}");
-    assert_eq!(world.leeward(&["diagnose", "--evidence", "bundle"]), run);
-    let bundled: String = ["01", "02", "03"].map(|name| world.read(&format!("bundle/logs/{name}.log"))).concat();
+    assert_eq!(repo.leeward(&["diagnose", "--evidence", "bundle"]), run);
+
+    let bundled: String = ["01", "02", "03"].map(|name| repo.read(&format!("bundle/logs/{name}.log"))).concat();
     assert!(bundled.contains("probe: summary") && !bundled.contains("sesame"), "{bundled}");
 }
 
 #[test]
-fn keys_that_name_no_storage_are_for_the_one_that_failed() {
-    let refuse = |request: &str| match request {
-        _ if !request.contains(" Authorization") => sound(request),
-        _ => (403, "x-minio-error-code: SignatureDoesNotMatch\r\n".to_owned(), String::new()),
-    };
-    let (a, asked_a) = server(Box::new(refuse));
-    let (b, asked_b) = server(Box::new(sound));
-    let world = world(&json!({"minio-a": s3(origin(&a), "a"), "minio-b": s3(origin(&b), "b")}));
-    let run = world.leeward_with(&["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"], &KEYS);
+fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
+    let storage_a = FakeS3::start().on(is_signed, minio_header_error(403, "SignatureDoesNotMatch"));
+    let storage_b = FakeS3::start();
+    let mut repo = repo_with_storages(&json!({"minio-a": storage_a.spec("a"), "minio-b": storage_b.spec("b")}));
+    repo.enable_details();
+    let run = repo.leeward_with(&["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
+
     let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
     assert!(run.stdout.ends_with(next), "{run:?}");
-    let signed = |lines: &[String]| lines.iter().filter(|line| line.contains(" Authorization")).count();
-    assert_eq!((signed(&asked_a.lock().unwrap()), signed(&asked_b.lock().unwrap())), (2, 0));
-    // Whose keys they are is not known.
-    let run = world.leeward_with(&["diagnose", "--cluster", "pxc/db"], &KEYS);
-    assert_eq!((run.code, signed(&asked_a.lock().unwrap())), (4, 2), "{run:?}");
+    assert_eq!((storage_a.count_requests(is_signed), storage_b.count_requests(is_signed)), (2, 0));
+
+    // Without `--storage`, leeward cannot know where the keys belong, so it sends no further signed request.
+    let run = repo.leeward_with(&["diagnose", "--cluster", "pxc/db"], &KEY_VARIABLES);
+    assert_eq!((run.code, storage_a.count_requests(is_signed)), (4, 2), "{run:?}");
     assert!(run.stdout.contains("no right tried"), "{run:?}");
 }
 
 #[test]
-fn settings_that_mean_something_else_are_the_cause() {
-    let world = world(&json!({"minio-a": s3("minio.a.example:9000", "a")}));
-    let run = world.leeward(&["diagnose", "--cluster", "db", "--format", "json"]);
-    let said: Value = serde_json::from_str(&run.stdout).unwrap();
-    assert_eq!((run.code, &said["cause"], &said["confidence"]), (0, &json!("ClusterWiring"), &json!("certain")));
+fn an_endpoint_without_a_scheme_is_a_configuration_error() {
+    let repo = repo_with_storages(&json!({"minio-a": storage_spec("minio.a.example:9000", "a")}));
+    let run = repo.leeward(&["diagnose", "--cluster", "db", "--format", "json"]);
+    let report = run.json();
+    assert_eq!(run.code, 0);
+    assert_eq!(report["cause"], "ClusterWiring");
+    assert_eq!(report["confidence"], "certain");
+
     let line = "probe: setting `endpointUrl` `minio.a.example:9000` has no scheme: the operator would use plain http";
-    assert_eq!(said["evidence"][0]["text"], line);
-    assert_eq!(said["places"][0]["summary"], "not asked: its settings are wrong");
-    let bundle = json!({"type": "s3", "s3": {
-        "bucket": "pxc", "endpointUrl": NOBODY.replace("http:", "https:"), "caBundle": {"name": "ca", "key": "ca.crt"},
-    }});
-    let run = self::world(&json!({"minio-a": bundle})).leeward_with(&["diagnose", "--cluster", "db"], &KEYS);
+    assert_eq!(report["evidence"][0]["text"], line);
+    assert_eq!(report["places"][0]["summary"], "not asked: its settings are wrong");
+
+    let bundle = json!({
+        "type": "s3",
+        "s3": {
+            "bucket": "pxc",
+            "endpointUrl": dead_endpoint().replace("http:", "https:"),
+            "caBundle": {"name": "ca", "key": "ca.crt"},
+        },
+    });
+    let run =
+        repo_with_storages(&json!({"minio-a": bundle})).leeward_with(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
 }
 
 #[test]
-fn nothing_is_written_unless_asked_and_what_stays_is_named() {
-    let keeps = |request: &str| -> Answer {
-        match request {
-            _ if request.starts_with("PUT") => plain(200, ""),
-            _ if request.starts_with("DELETE") => {
-                plain(403, "<Error><Code>AccessDenied</Code><Message>Access Denied.</Message></Error>")
-            }
-            _ => sound(request),
-        }
-    };
-    let (url, asked) = server(Box::new(keeps));
-    let world = world(&json!({"minio-a": s3(origin(&url), "a")}));
-    let run = world.leeward_with(&["diagnose", "--cluster", "db", "--write-probe"], &KEYS);
+fn a_test_object_that_cannot_be_deleted_is_reported() {
+    let storage = FakeS3::start().on(starts_with("DELETE"), s3_error(403, "AccessDenied"));
+    let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
+    repo.enable_details();
+    let run = repo.leeward_with(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("AccessDenied: "), "{run:?}");
-    let asked: Vec<String> =
-        asked.lock().unwrap().iter().filter(|line| line.contains("/leeward-probe-")).cloned().collect();
-    let methods: Vec<&str> = asked.iter().filter_map(|line| line.split(' ').next()).collect();
-    assert_eq!(methods, ["PUT", "GET", "DELETE"], "{asked:?}");
-    let key = asked[0].split(['?', ' ']).nth(1).unwrap().strip_prefix("/pxc/").unwrap();
+
+    let mut requests = storage.request_lines();
+    requests.retain(|line| line.contains("/leeward-probe-"));
+    let methods: Vec<&str> = requests.iter().filter_map(|line| line.split(' ').next()).collect();
+    assert_eq!(methods, ["PUT", "GET", "DELETE"], "{requests:?}");
+
+    let key = requests[0].split(['?', ' ']).nth(1).unwrap().strip_prefix("/pxc/").unwrap();
     assert!(key.starts_with("c1/leeward-probe-"), "{key}");
-    let said = one_line(&run.stdout);
-    assert!(said.contains("DeleteObject"), "{said}");
-    assert!(said.contains(&format!("the marker `{key}` is left behind")), "{said}");
-    let (url, asked) = server(Box::new(|request: &str| match request {
-        _ if request.starts_with("PUT") => plain(
-            507,
-            "<Error><Code>XMinioStorageFull</Code><Message>Storage backend has reached its minimum free drive threshold.</Message></Error>",
-        ),
-        _ => sound(request),
-    }));
-    let run = self::world(&json!({"minio-a": s3(origin(&url), "a")}))
-        .leeward_with(&["diagnose", "--cluster", "db", "--write-probe"], &KEYS);
-    assert!(run.stdout.starts_with("StorageFull: "), "{run:?}");
-    assert!(asked.lock().unwrap().iter().all(|line| !line.starts_with("DELETE")), "nothing was there to remove");
+
+    let output = one_line(&run.stdout);
+    assert!(output.contains("DeleteObject"), "{output}");
+    assert!(output.contains(&format!("the marker `{key}` is left behind")), "{output}");
 }
 
 #[test]
-fn what_cannot_be_asked_is_said() {
-    let world = world(&json!({"minio-a": s3(NOBODY, "a")}));
-    for (args, code, says) in [
+fn a_refused_write_is_not_followed_by_a_delete() {
+    let storage = FakeS3::start().on(starts_with("PUT"), s3_error(507, "XMinioStorageFull"));
+    let run = repo_with_storages(&json!({"minio-a": storage.spec("a")}))
+        .leeward_with(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
+    assert!(run.stdout.starts_with("StorageFull: "), "{run:?}");
+    assert_eq!(storage.count_requests(starts_with("DELETE")), 0);
+}
+
+#[test]
+fn an_invalid_selection_is_refused() {
+    let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
+    for (args, code, message) in [
         (
             &["--cluster", "nobody"][..],
             3,
@@ -170,10 +148,38 @@ fn what_cannot_be_asked_is_said() {
         (&["--cluster", "db", "--no-probe"], 2, "error: there is no evidence\nhint: leeward diagnose --log FILE\n"),
         (&["--cluster", "db", "--base", "nowhere"], 3, ""),
     ] {
-        let run = world.leeward(&[&["diagnose"], args].concat());
+        let run = repo.leeward(&[&["diagnose"], args].concat());
         assert_eq!((run.code, run.stdout.as_str()), (code, ""), "{run:?}");
-        assert!(run.stderr.starts_with(says), "{run:?}");
+        assert!(run.stderr.starts_with(message), "{run:?}");
     }
-    let run = world.leeward(&["diagnose", "--log", "x", "--write-probe"]);
+    let run = repo.leeward(&["diagnose", "--log", "x", "--write-probe"]);
     assert!(run.code == 2 && run.stderr.contains("the argument '--write-probe' needs '--probe'"), "{run:?}");
+}
+
+#[test]
+fn the_storages_come_from_git_if_the_api_server_is_unreachable() {
+    let storage = FakeS3::start();
+    let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
+    repo.enable_details();
+    let kubeconfig = kubeconfig_for(closed_port(), "{}");
+    repo.write("config.yaml", &kubeconfig);
+    let args = ["diagnose", "--cluster", "pxc/db", "--kubeconfig", "config.yaml", "--probe"];
+    let run = repo.leeward(&args);
+    assert!(
+        run.stderr
+            .contains("note: leeward probed the storages as Git has them, because the cluster could not be read\n"),
+        "{run:?}"
+    );
+    assert!(!storage.request_lines().is_empty(), "{run:?}");
+
+    let output = one_line(&run.stdout);
+    assert!(output.contains("Git does not show it, and the cluster could not be read"), "{run:?}");
+
+    let empty = TestRepo::empty();
+    empty.write("config.yaml", &kubeconfig);
+    let run = empty.leeward(&args);
+    assert!(
+        run.stderr.contains("note: leeward probed no storage: the cluster could not be read, and neither could Git: "),
+        "{run:?}"
+    );
 }

@@ -1,21 +1,22 @@
-//! `-v` where a diagnosis asks a storage: on stderr alone, with nothing that is secret.
+//! `diagnose -v` logs each request to a storage on stderr, without credentials.
 
-use crate::diagnose::probe::{KEYS, server, sound};
-use crate::support::repo::World;
+use crate::support::repo::TestRepo;
+use crate::support::s3::{FakeS3, KEY_VARIABLES};
 
 #[test]
-fn the_answer_stays_and_each_request_has_a_line_without_keys() {
-    let (url, _) = server(Box::new(sound));
-    let server = url.strip_suffix("c1").unwrap();
-    let world = World::empty();
-    let quiet = world.leeward_with(&["diagnose", "--probe", &url], &KEYS);
-    let run = world.leeward_with(&["diagnose", "-v", "--probe", &url], &KEYS);
-    // The answer says in how many ms the storage answered, which may wrap a line.
-    let words = |text: &str| text.replace(|c: char| c.is_numeric() || c.is_whitespace(), "");
-    assert_eq!((run.code, words(&run.stdout)), (quiet.code, words(&quiet.stdout)));
+fn verbose_logs_requests_without_keys_and_leaves_the_report_unchanged() {
+    let storage = FakeS3::start();
+    let bucket_url = format!("{}/pxc-a/", storage.endpoint());
+    let repo = TestRepo::empty();
+    let quiet = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url()], &KEY_VARIABLES);
+    let run = repo.leeward_with(&["diagnose", "-v", "--probe", &storage.probe_url()], &KEY_VARIABLES);
+
+    // The report includes the response time, whose length can also move a line break.
+    let without_timings = |text: &str| text.replace(|c: char| c.is_numeric() || c.is_whitespace(), "");
+    assert_eq!((run.code, without_timings(&run.stdout)), (quiet.code, without_timings(&quiet.stdout)));
     assert_eq!(quiet.stderr, "");
     assert!(
-        run.stderr.contains(&format!("] storage GET {server}")) && run.stderr.contains("] took "),
+        run.stderr.contains(&format!("] storage GET {bucket_url}")) && run.stderr.contains("] took "),
         "{}",
         run.stderr
     );

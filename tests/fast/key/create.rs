@@ -1,168 +1,169 @@
-//! `key` against a scripted storage: a key is made once, whatever dies on the way; the answer names the call that fails; no key
-//! stands anywhere but in its file.
-
-mod secrets;
+//! `key` creates an access key on MinIO, writes it to a file and tests it. A rerun after a crash or an error reuses the
+//! same key, and the key never appears outside its file.
 
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, Ordering::SeqCst};
 
 use serde_json::{Value, json};
 
-use crate::diagnose::probe::{Answer, plain, server, sound};
-use crate::diagnose::storages::{one_line, origin, s3, world};
-use crate::support::repo::{Run, World, files_below};
+use crate::support::http::{Request, Response};
+use crate::support::repo::{Run, TestRepo, files_below};
+use crate::support::s3::{
+    ADMIN_VARIABLES, FakeS3, KEY_FILE, dead_endpoint, is_signed, minio_header_error, repo_with_storages, s3_error,
+    starts_with, storage_spec, url_contains,
+};
+use crate::support::text::one_line;
 
-/// The variables by which an administrator is known.
-const ADMIN: [(&str, &str); 2] = [("MINIO_ROOT_USER", "sesame-root"), ("MINIO_ROOT_PASSWORD", "sesame-password")];
-/// The call that makes a key.
-const MAKE: &str = "PUT /minio/admin/v3/add-service-account";
+const CREATE_KEY: &str = "PUT /minio/admin/v3/add-service-account";
 
-/// Returns the refusal of a request.
-fn refusal(status: u16, code: &str) -> Answer {
-    plain(status, &format!("<Error><Code>{code}</Code></Error>"))
+/// A rule for a key whose policy is limited to the backup folders: it may not list the whole bucket.
+fn deny_bucket_listing(request: &Request) -> Option<Response> {
+    (request.query == "list-type=2").then(|| s3_error(403, "AccessDenied"))
 }
 
-/// Answers the calls of a key that a storage has.
-fn taken(request: &str) -> Answer {
-    match request {
-        _ if request.contains("?uploads=") => plain(200, "<X><UploadId>u</UploadId></X>"),
-        // All of the bucket, which the key must not list.
-        _ if request.contains("?list-type=2 ") => refusal(403, "AccessDenied"),
-        _ if request.contains("/leeward-probe-") && request.starts_with("GET") => plain(200, "x"),
-        _ => sound(request),
-    }
-}
-
-/// A storage that knows no key until one was made; the first calls that make one are answered with these.
-fn minio(first: Vec<Answer>) -> (World, Arc<AtomicU16>) {
-    let made = Arc::new(AtomicU16::new(0));
-    let seen = Arc::clone(&made);
-    let failures = u16::try_from(first.len()).unwrap();
-    let mind = move |request: &str| {
-        if request.starts_with(MAKE) {
-            let before = seen.fetch_add(1, SeqCst);
-            return first.get(usize::from(before)).cloned().unwrap_or_else(|| plain(200, "sealed"));
-        }
-        let is_known = seen.load(SeqCst) > failures;
-        if is_known || !request.contains(" Authorization") {
-            taken(request)
+/// Returns the example repository and its MinIO server, which rejects every key until one has been created.
+/// The first attempt to create a key fails with `first_error`, if there is one.
+fn repo_with_minio(mut first_error: Option<Response>) -> (TestRepo, FakeS3) {
+    let mut has_key = false;
+    let storage = FakeS3::start().with_rule(move |request| {
+        if starts_with(CREATE_KEY)(request) {
+            has_key = first_error.is_none();
+            first_error.take()
+        } else if is_signed(request) && !has_key {
+            Some(s3_error(403, "InvalidAccessKeyId"))
         } else {
-            refusal(403, "InvalidAccessKeyId")
+            deny_bucket_listing(request)
         }
-    };
-    let (url, _) = server(Box::new(mind));
-    let world = World::gitops();
-    world.replace("base/pxc/cluster.yaml", "https://minio.a.example:9000", origin(&url));
-    world.commit("on loopback");
-    (world, made)
+    });
+
+    let repo = TestRepo::gitops();
+    repo.replace("base/pxc/cluster.yaml", "https://minio.a.example:9000", &storage.endpoint());
+    repo.commit("on loopback");
+    (repo, storage)
 }
 
-/// Returns the file beside the repository that gets the key.
-fn file(world: &World) -> PathBuf {
-    world.top().join("new.env")
+fn key_file(repo: &TestRepo) -> PathBuf {
+    repo.top().join("new.env")
 }
 
 /// Runs `key` as an administrator.
-fn made(world: &World, more: &[&str]) -> Run {
-    let own = ["key", "--credentials", "../new.env", "--storage", "minio-a"];
-    world.leeward_with(&[&own, more].concat(), &ADMIN)
+fn run_key(repo: &TestRepo, flags: &[&str]) -> Run {
+    let command = ["key", "--credentials", "../new.env", "--storage", "minio-a"];
+    repo.leeward_with(&[&command, flags].concat(), &ADMIN_VARIABLES)
 }
 
-/// Returns the value of a line of the file.
-fn value(world: &World, name: &str) -> String {
-    let text = std::fs::read_to_string(file(world)).unwrap();
+fn key_file_value(repo: &TestRepo, name: &str) -> String {
+    let text = std::fs::read_to_string(key_file(repo)).unwrap();
     text.lines().find_map(|line| line.strip_prefix(&format!("{name}="))).unwrap().to_owned()
 }
 
 #[test]
-fn a_key_is_made_once_and_proven_each_time() {
-    let (world, calls) = minio(Vec::new());
-    let run = made(&world, &[]);
+fn a_key_is_created_once_and_tested_on_each_run() {
+    let (mut repo, storage) = repo_with_minio(None);
+    repo.enable_details();
+    let run = run_key(&repo, &[]);
     assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
-    let said = "Made a key and wrote it to ../new.env. It works on minio-a, in 4 folders ";
-    assert!(one_line(&run.stdout).starts_with(said), "{run:?}");
+
+    let expected = "Made a key and wrote it to ../new.env. It works on minio-a, in 4 folders ";
+    assert!(one_line(&run.stdout).starts_with(expected), "{run:?}");
+
     let next = run.stdout.lines().last().unwrap();
     assert!(
         next.starts_with("Next: leeward propose ") && next.ends_with(" --storage minio-a --action rotate"),
         "{run:?}"
     );
-    assert_eq!(std::fs::metadata(file(&world)).unwrap().permissions().mode() & 0o777, 0o600);
-    let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| value(&world, name));
+    assert_eq!(std::fs::metadata(key_file(&repo)).unwrap().permissions().mode() & 0o777, 0o600);
+
+    let keys = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"].map(|name| key_file_value(&repo, name));
     assert_eq!(keys.each_ref().map(String::len), [20, 40]);
-    let again = world.leeward(&["key", "--credentials", "../new.env", "--storage", "minio-a", "--format", "json"]);
-    let answer: Value = serde_json::from_str(&again.stdout).unwrap();
-    assert_eq!((&answer["operation"], &answer["works"]), (&json!("tested"), &json!(true)), "{again:?}");
-    let calls_of = |answer: &str, place: &Value| {
-        place["calls"].as_array().unwrap().iter().filter(|call| call["answer"] == answer).count()
-    };
-    assert_eq!((calls_of("allowed", &answer["places"][0]), &answer["places"][0]["is_wider"]), (9, &json!(false)));
-    assert_eq!(calls.load(SeqCst), 1);
-    // No key is anywhere but in its file, those of the administrator nowhere.
-    let files: Vec<u8> = files_below(&world.repo()).into_values().flatten().collect();
-    let shown = format!("{run:?}{again:?}{}", String::from_utf8_lossy(&files));
-    assert!(!keys.iter().any(|key| shown.contains(key)) && !shown.contains("sesame"), "{shown}");
+
+    let again = repo.leeward(&["key", "--credentials", "../new.env", "--storage", "minio-a", "--format", "json"]);
+    let report = again.json();
+    assert_eq!(report["operation"], "tested", "{again:?}");
+    assert_eq!(report["works"], true, "{again:?}");
+
+    let location = &report["places"][0];
+    let allowed_calls = location["calls"].as_array().unwrap().iter().filter(|call| call["answer"] == "allowed");
+    assert_eq!(allowed_calls.count(), 9);
+    assert_eq!(location["is_wider"], false);
+    assert_eq!(storage.count_requests(starts_with(CREATE_KEY)), 1);
+
+    // Neither the new key nor the admin credentials appear in the output or the repository.
+    let files: Vec<u8> = files_below(&repo.repo()).into_values().flatten().collect();
+    let everything_else = format!("{run:?}{again:?}{}", String::from_utf8_lossy(&files));
+    assert!(
+        !keys.iter().any(|key| everything_else.contains(key)) && !everything_else.contains("sesame"),
+        "{everything_else}"
+    );
 }
 
 #[test]
-fn the_same_command_finishes_what_a_dead_server_left() {
-    // leeward died between the file and the storage.
-    let (world, calls) = minio(Vec::new());
+fn a_rerun_completes_an_interrupted_run() {
+    // leeward was killed after it wrote the file, but before it created the key on the server.
+    let (repo, storage) = repo_with_minio(None);
     let text = "AWS_ACCESS_KEY_ID=leeward0123456789abc\nAWS_SECRET_ACCESS_KEY=sesame-secret\n";
-    std::fs::write(file(&world), text).unwrap();
-    let run = made(&world, &[]);
+    std::fs::write(key_file(&repo), text).unwrap();
+    let run = run_key(&repo, &[]);
     assert!(run.code == 0 && run.stdout.starts_with("Made a key"), "{run:?}");
-    assert_eq!((std::fs::read_to_string(file(&world)).unwrap().as_str(), calls.load(SeqCst)), (text, 1));
-    // It died before it had written anything.
-    std::fs::write(file(&world), "").unwrap();
-    assert_eq!(made(&world, &[]).code, 0);
-    // The server failed, and nobody knows whether it has the key.
-    let (world, _) = minio(vec![plain(503, "{\"Code\":\"SlowDown\"}")]);
-    let run = made(&world, &[]);
+    assert_eq!(
+        (std::fs::read_to_string(key_file(&repo)).unwrap().as_str(), storage.count_requests(starts_with(CREATE_KEY))),
+        (text, 1)
+    );
+
+    // leeward was killed while the file was still empty.
+    std::fs::write(key_file(&repo), "").unwrap();
+    assert_eq!(run_key(&repo, &[]).code, 0);
+
+    // The server failed, so it may or may not have the key.
+    let (repo, _) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
+    let run = run_key(&repo, &[]);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(run.stderr.contains("(SlowDown); the storage may have the key of `../new.env`"), "{run:?}");
-    let key = value(&world, "AWS_ACCESS_KEY_ID");
-    let run = made(&world, &[]);
-    assert!(run.code == 0 && value(&world, "AWS_ACCESS_KEY_ID") == key, "{run:?}");
+
+    let key = key_file_value(&repo, "AWS_ACCESS_KEY_ID");
+    let run = run_key(&repo, &[]);
+    assert!(run.code == 0 && key_file_value(&repo, "AWS_ACCESS_KEY_ID") == key, "{run:?}");
 }
 
 #[test]
-fn no_file_stays_where_no_key_was_made() {
-    let (world, _) = minio(vec![plain(403, "{\"Code\":\"AccessDenied\"}")]);
-    let run = made(&world, &[]);
+fn no_file_remains_if_the_key_was_not_created() {
+    let (repo, _) = repo_with_minio(Some(Response::new(403, "{\"Code\":\"AccessDenied\"}")));
+    let run = run_key(&repo, &[]);
     assert!(run.code == 4 && run.stderr.contains("the admin credentials lack a right (AccessDenied)"), "{run:?}");
-    assert!(!file(&world).exists());
-    // Another server than MinIO would take the call for an object that is written.
-    let (url, asked) =
-        server(Box::new(|request| if request.contains("/minio/") { plain(404, "") } else { taken(request) }));
-    let world = self::world(&json!({"minio-a": s3(origin(&url), "a")}));
-    let run = made(&world, &[]);
+    assert!(!key_file(&repo).exists());
+
+    // A server other than MinIO would store the admin request as an object, so leeward must not send it.
+    let storage = FakeS3::start().on(url_contains("/minio/"), Response::new(404, "")).with_rule(deny_bucket_listing);
+    let repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
+    let run = run_key(&repo, &[]);
     assert!(run.code == 3 && run.stderr.contains("the storage is no MinIO"), "{run:?}");
-    assert!(!file(&world).exists() && !asked.lock().unwrap().iter().any(|line| line.starts_with("PUT")));
+    assert!(!key_file(&repo).exists());
+    assert_eq!(storage.count_requests(starts_with("PUT")), 0);
 }
 
 #[test]
-fn refuses_to_write_a_key_where_git_could_take_it_up() {
-    let (world, _) = minio(Vec::new());
-    let here = ["key", "--credentials", "new.env", "--storage", "minio-a"];
-    let run = world.leeward_with(&here, &ADMIN);
-    let hint = format!("hint: --credentials {}\n", file(&world).display());
+fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
+    let (repo, _) = repo_with_minio(None);
+    let file_in_repo = ["key", "--credentials", "new.env", "--storage", "minio-a"];
+    let run = repo.leeward_with(&file_in_repo, &ADMIN_VARIABLES);
+    let hint = format!("hint: --credentials {}\n", key_file(&repo).display());
     assert!(run.code == 3 && run.stderr.ends_with(&hint), "{run:?}");
-    assert!(!world.repo().join("new.env").exists());
-    world.write(".gitignore", "*.env\n");
-    assert_eq!(world.leeward_with(&here, &ADMIN).code, 0);
-    let run = world.leeward(&["key", "--credentials", "other.env", "--storage", "minio-a"]);
+    assert!(!repo.repo().join("new.env").exists());
+
+    repo.write(".gitignore", "*.env\n");
+    assert_eq!(repo.leeward_with(&file_in_repo, &ADMIN_VARIABLES).code, 0);
+
+    let run = repo.leeward(&["key", "--credentials", "other.env", "--storage", "minio-a"]);
     assert!(run.code == 3 && run.stderr.ends_with("hint: --admin-credentials FILE\n"), "{run:?}");
 }
 
 #[test]
-fn a_folder_that_cannot_be_built_keeps_nobody_from_a_key() {
-    let (world, _) = minio(Vec::new());
-    world.write("clusters/odd/kustomization.yaml", "resources: [cluster.yaml, missing.yaml]\n");
-    world.write("clusters/odd/cluster.yaml", "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n");
-    world.commit("odd");
-    let run = made(&world, &[]);
+fn a_folder_that_fails_to_build_only_adds_a_warning() {
+    let (repo, _) = repo_with_minio(None);
+    repo.write("clusters/odd/kustomization.yaml", "resources: [cluster.yaml, missing.yaml]\n");
+    repo.write("clusters/odd/cluster.yaml", "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\n");
+    repo.commit("odd");
+    let run = run_key(&repo, &[]);
     assert!(
         run.code == 0 && run.stderr.contains("the key may miss a folder: `clusters/odd` cannot be read: "),
         "{run:?}"
@@ -170,18 +171,16 @@ fn a_folder_that_cannot_be_built_keeps_nobody_from_a_key() {
 }
 
 #[test]
-fn names_the_call_that_fails_and_what_a_key_may_do_too_much() {
-    let (url, _) = server(Box::new(|request| match request {
-        _ if request.starts_with("PUT /pxc/c1/") => refusal(403, "AccessDenied"),
-        _ if request.starts_with("DELETE") => plain(503, ""),
-        _ if request.contains("?list-type=2 ") => sound(request),
-        _ => taken(request),
-    }));
-    let world = world(&json!({"minio-a": s3(origin(&url), "a")}));
-    std::fs::write(file(&world), "AWS_ACCESS_KEY_ID=sesame-key\nAWS_SECRET_ACCESS_KEY=sesame-secret\n").unwrap();
-    let run = world.leeward(&["key", "--credentials", "../new.env"]);
-    let said = "The key in ../new.env does not work on minio-a: PutObject is refused in pxc/c1 (AccessDenied) ";
-    assert!(run.code == 1 && one_line(&run.stdout).starts_with(said), "{run:?}");
+fn the_report_names_failing_calls_and_excess_permissions() {
+    let storage = FakeS3::start()
+        .on(starts_with("PUT /pxc/c1/"), s3_error(403, "AccessDenied"))
+        .on(starts_with("DELETE"), Response::new(503, ""));
+    let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
+    repo.enable_details();
+    std::fs::write(key_file(&repo), KEY_FILE).unwrap();
+    let run = repo.leeward(&["key", "--credentials", "../new.env"]);
+    let expected = "The key in ../new.env does not work on minio-a: PutObject is refused in pxc/c1 (AccessDenied) ";
+    assert!(run.code == 1 && one_line(&run.stdout).starts_with(expected), "{run:?}");
     assert!(one_line(&run.stdout).contains("DeleteObject no clear answer: 503"), "{run:?}");
     assert!(run.stdout.contains("the key can also list names outside these folders"), "{run:?}");
     assert!(!run.stdout.contains("Next:"), "{run:?}");
@@ -189,40 +188,41 @@ fn names_the_call_that_fails_and_what_a_key_may_do_too_much() {
 
 #[test]
 fn an_older_minio_gets_the_policy_that_it_needs() {
-    let is_wide = Arc::new(AtomicU16::new(0));
-    let (url, _) = server(Box::new(move |request| match request {
-        _ if request.starts_with(MAKE) => plain(200, "sealed"),
-        _ if request.starts_with("POST /minio/admin/v3/update-service-account?accessKey=leeward") => {
-            is_wide.store(1, SeqCst);
-            plain(204, "")
+    let mut has_wider_policy = false;
+    let storage = FakeS3::start().with_rule(move |request| {
+        if starts_with("POST /minio/admin/v3/update-service-account?accessKey=leeward")(request) {
+            has_wider_policy = true;
+            Some(Response::new(204, ""))
+        } else if request.method == "HEAD" && !has_wider_policy {
+            // Up to July 2025, MinIO refuses this request under the narrow policy.
+            Some(minio_header_error(403, "AccessDenied"))
+        } else {
+            deny_bucket_listing(request)
         }
-        // MinIO up to July 2025.
-        _ if request.starts_with("HEAD /") && is_wide.load(SeqCst) == 0 => {
-            (403, "x-minio-error-code: AccessDenied\r\n".to_owned(), String::new())
-        }
-        _ => taken(request),
-    }));
-    let world = world(&json!({"minio-a": s3("http://127.0.0.1:1", "a")}));
-    let place = ["--to", "minio-b", "--endpoint", origin(&url), "--bucket", "dr"];
-    let run = world.leeward_with(&[&["key", "--credentials", "../b.env"][..], &place].concat(), &ADMIN);
+    });
+    let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
+    let target = ["--to", "minio-b", "--endpoint", &storage.endpoint(), "--bucket", "dr"];
+    let run = repo.leeward_with(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
     assert!(run.code == 0 && run.stdout.starts_with("Made a key"), "{run:?}");
 }
 
 #[test]
 fn a_new_storage_gets_its_bucket() {
-    let has_bucket = Arc::new(AtomicU16::new(0));
-    let (url, _) = server(Box::new(move |request| match request {
-        _ if request.starts_with("PUT /dr/ ") => {
-            has_bucket.store(1, SeqCst);
-            plain(200, "")
+    let mut has_bucket = false;
+    let storage = FakeS3::start().with_rule(move |request| {
+        if request.method == "PUT" && request.target == "/dr/" {
+            has_bucket = true;
         }
-        _ if request.starts_with(MAKE) => plain(200, "sealed"),
-        _ if request.contains(" /dr/") && has_bucket.load(SeqCst) == 0 => refusal(404, "NoSuchBucket"),
-        _ => taken(request),
-    }));
-    let world = world(&json!({"minio-a": s3("http://127.0.0.1:1", "a")}));
-    let place = ["--to", "minio-b", "--endpoint", origin(&url), "--bucket", "dr", "--prefix", "pxc"];
-    let run = world.leeward_with(&[&["key", "--credentials", "../b.env"][..], &place].concat(), &ADMIN);
+
+        if request.path.starts_with("/dr/") && !has_bucket {
+            Some(s3_error(404, "NoSuchBucket"))
+        } else {
+            deny_bucket_listing(request)
+        }
+    });
+    let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
+    let target = ["--to", "minio-b", "--endpoint", &storage.endpoint(), "--bucket", "dr", "--prefix", "pxc"];
+    let run = repo.leeward_with(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
     assert!(
         run.code == 0
             && run.stdout.starts_with("Made a key and wrote it to ../b.env. It works on minio-b, in 1 folder\n"),
@@ -231,41 +231,44 @@ fn a_new_storage_gets_its_bucket() {
 }
 
 #[test]
-fn the_next_command_notes_the_end_of_the_key() {
-    let (world, _) = minio(Vec::new());
-    let run = made(&world, &["--expires", "30"]);
+fn the_next_command_records_the_expiry_date() {
+    let (repo, _) = repo_with_minio(None);
+    let run = run_key(&repo, &["--expires", "30"]);
     assert!(run.stdout.ends_with(" --action rotate --key-expires 2026-12-22\n"), "{run:?}");
     assert!(run.stdout.contains("pxc-a/minio-a-credentials (not in Git)"), "{run:?}");
-    // Other programs would take the quotes for a part of the key.
-    let text = format!("AWS_ACCESS_KEY_ID='{}'\nAWS_SECRET_ACCESS_KEY='x'\n", value(&world, "AWS_ACCESS_KEY_ID"));
-    std::fs::write(file(&world), text).unwrap();
-    let run = made(&world, &[]);
+
+    // kubectl would store quotes as a part of the key, so no command is printed for such a file.
+    let text =
+        format!("AWS_ACCESS_KEY_ID='{}'\nAWS_SECRET_ACCESS_KEY='x'\n", key_file_value(&repo, "AWS_ACCESS_KEY_ID"));
+    std::fs::write(key_file(&repo), text).unwrap();
+    let run = run_key(&repo, &[]);
     assert!(!run.stdout.contains("kubectl") && run.stderr.contains("without quotes"), "{run:?}");
 }
 
 #[test]
-fn only_clusters_that_collect_binlogs_have_something_to_restart() {
-    let (world, _) = minio(Vec::new());
-    let off = "resources:\n";
+fn a_rotation_is_suggested_only_for_clusters_with_a_binlog_collector() {
+    let (repo, _) = repo_with_minio(None);
+    let anchor = "resources:\n";
     let patch = "      - op: replace\n        path: /spec/backup/pitr/enabled\n        value: false\nresources:\n";
-    world.replace("clusters/prod-b/pxc/kustomization.yaml", off, patch);
-    world.commit("no binlogs");
-    let run = made(&world, &[]);
+    repo.replace("clusters/prod-b/pxc/kustomization.yaml", anchor, patch);
+    repo.commit("no binlogs");
+    let run = run_key(&repo, &[]);
     assert!(run.stdout.ends_with(" --action rotate --cluster pxc-a/cluster1\n"), "{run:?}");
-    let alone = made(&world, &["--cluster", "pxc-b/cluster1"]);
-    assert!(alone.code == 0 && !alone.stdout.contains("Next: "), "{alone:?}");
+
+    let without_collector = run_key(&repo, &["--cluster", "pxc-b/cluster1"]);
+    assert!(without_collector.code == 0 && !without_collector.stdout.contains("Next: "), "{without_collector:?}");
 }
 
 #[test]
 fn commands_store_nothing_once_the_key_file_is_gone() {
-    let (world, _) = minio(Vec::new());
-    let report: Value = serde_json::from_str(&made(&world, &["--format", "json"]).stdout).unwrap();
+    let (repo, _) = repo_with_minio(None);
+    let report: Value = run_key(&repo, &["--format", "json"]).json();
     let command = report["deliveries"][0]["commands"][0].as_str().unwrap();
     let script = format!("kubectl() {{ cat >/dev/null; echo called; }}; {command}");
-    let calls_kubectl = || !world.command("sh").args(["-c", &script]).output().unwrap().stdout.is_empty();
+    let calls_kubectl = || !repo.command("sh").args(["-c", &script]).output().unwrap().stdout.is_empty();
     assert!(calls_kubectl());
 
-    std::fs::remove_file(file(&world)).unwrap();
+    std::fs::remove_file(key_file(&repo)).unwrap();
 
     assert!(!calls_kubectl());
 }

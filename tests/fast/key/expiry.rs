@@ -1,34 +1,38 @@
-//! A key that ends: the rotation notes the day in Git, and `status` warns before, also once the incident is over.
+//! A rotation records the expiry date of the new key in Git. `status` warns about it, even after the incident's cleanup.
 
-use crate::support::repo::World;
+use crate::support::repo::TestRepo;
+use crate::support::text::one_line;
 
 #[test]
-fn status_warns_before_a_key_ends_and_after_the_overlay_went() {
-    let world = World::gitops();
+fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
+    let repo = TestRepo::gitops();
     let rotate = ["propose", "--storage", "minio-a", "--action", "rotate", "--key-expires"];
-    let merged = |words: &[&str], branch: &str| {
-        let run = world.leeward(words);
+    let propose_and_merge = |args: &[&str], branch: &str| {
+        let run = repo.leeward(args);
         assert_eq!(run.code, 0, "{run:?}");
-        world.git(&["merge", "-q", "--ff-only", branch]);
-        world.git(&["branch", "-q", "-d", branch]);
+        repo.git(&["merge", "-q", "--ff-only", branch]);
+        repo.git(&["branch", "-q", "-d", branch]);
     };
-    let said = |words: &[&str], now: &str| {
-        let run = world.leeward_with(words, &[("LEEWARD_NOW", now)]);
-        run.stdout.split_whitespace().collect::<Vec<_>>().join(" ")
+    let output_at = |args: &[&str], now: &str| {
+        let run = repo.leeward_with(args, &[("LEEWARD_NOW", now)]);
+        one_line(&run.stdout)
     };
-    merged(&[&rotate[..], &["2027-03-01"]].concat(), "leeward/minio-a-1122/protect");
-    assert!(!said(&["status"], "2027-01-29T10:00:00Z").contains("key-expires"));
-    let soon = said(&["status"], "2027-02-20T10:00:00Z");
-    let ends = "key-expires: the key of `minio-a` ends on 2027-03-01, in 9 days: pxc-a/cluster1, pxc-b/cluster1";
-    assert!(soon.contains(ends), "{soon}");
+    propose_and_merge(&[&rotate[..], &["2027-03-01"]].concat(), "leeward/minio-a-1122/protect");
+    assert!(!output_at(&["status"], "2027-01-29T10:00:00Z").contains("key-expires"));
 
-    merged(&["propose", "--incident", "minio-a-1122", "--stage", "cleanup"], "leeward/minio-a-1122/cleanup");
-    let over = said(&[], "2027-03-02T10:00:00Z");
+    let before_expiry = output_at(&["status"], "2027-02-20T10:00:00Z");
+    let warning = "key-expires: the key of `minio-a` ends on 2027-03-01, in 9 days: pxc-a/cluster1, pxc-b/cluster1";
+    assert!(before_expiry.contains(warning), "{before_expiry}");
+
+    propose_and_merge(&["propose", "--incident", "minio-a-1122", "--stage", "cleanup"], "leeward/minio-a-1122/cleanup");
+    let after_expiry = output_at(&[], "2027-03-02T10:00:00Z");
     assert!(
-        over.starts_with("No open incident.") && over.contains("the key of `minio-a` ended on 2027-03-01"),
-        "{over}"
+        after_expiry.starts_with("No open incident.")
+            && after_expiry.contains("the key of `minio-a` ended on 2027-03-01"),
+        "{after_expiry}"
     );
-    // The next key has no end.
-    merged(&rotate[..rotate.len() - 1], "leeward/minio-a-1122/protect");
-    assert!(!said(&[], "2027-03-02T10:00:00Z").contains("ended"));
+
+    // A rotation without `--key-expires` removes the date.
+    propose_and_merge(&rotate[..rotate.len() - 1], "leeward/minio-a-1122/protect");
+    assert!(!output_at(&[], "2027-03-02T10:00:00Z").contains("ended"));
 }

@@ -1,4 +1,6 @@
-//! Tests of `leeward key`.
+//! Tests of `leeward key`, which creates, tests and revokes the access keys of S3 storages.
 
 mod create;
 mod expiry;
+mod revoke;
+mod secret_commands;

@@ -1,127 +1,154 @@
-//! Dry runs: what is sent, what comes back, and that nothing is ever sent that would write.
+//! Server-side apply as a dry run, which must never change an object, and reading `OpenAPI` schemas.
 
 use leeward::kubernetes::DryRunRequest;
 use leeward::model::live::{Reason, Trouble};
 use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
-use crate::kubernetes::server::{Play, json};
-use crate::kubernetes::setting::{CR_PATH, Setting, cr, cr_id, healthy_but, no_namespace, not_found, status};
+use super::fixtures::{
+    PXC_PATH, healthy_api, healthy_api_with, namespace_not_found, pxc_id, pxc_object, typed_response,
+};
+use crate::support::http::Response;
+use crate::support::kube_api::FakeKubeApi;
+use crate::support::kube_api::responses::{failure, failure_with_details, object_not_found};
 
-/// Returns the dry run of the one CR.
+/// Returns a request with server-generated metadata, and a manager name that tries to turn the dry run off.
 fn request() -> DryRunRequest {
-    let mut object = cr();
-    object["metadata"] =
-        json!({"name": "c1", "uid": "u", "resourceVersion": "7", "managedFields": [], "generation": 2});
-    DryRunRequest { id: cr_id(), object, manager: "kustomize controller&dryRun=None".to_owned() }
+    let mut object = pxc_object();
+    object["metadata"] = json!({
+        "name": "c1",
+        "uid": "u",
+        "resourceVersion": "7",
+        "managedFields": [],
+        "generation": 2,
+    });
+    DryRunRequest { id: pxc_id(), object, manager: "kustomize controller&dryRun=None".to_owned() }
 }
 
-/// Asks for the dry run of the one CR.
-fn dry_run(play: Play) -> (Setting, Result<Value, Trouble>) {
-    let setting = Setting::of(healthy_but([(CR_PATH, play)]));
-    let mut answers = setting.cluster().dry_run(&[request()]);
-    let answer = answers.remove(&request().id).unwrap();
-    assert!(answers.is_empty());
-    (setting, answer)
+/// Runs the dry run against a server that gives this response.
+fn dry_run(response: Response) -> (FakeKubeApi, Result<Value, Trouble>) {
+    let api = healthy_api_with([(PXC_PATH, response)]);
+    let mut results = api.client().dry_run(&[request()]);
+    let result = results.remove(&request().id).unwrap();
+    assert!(results.is_empty());
+
+    (api, result)
 }
 
 #[test]
-fn an_apply_says_that_it_is_a_dry_run_and_by_whom() {
+fn an_apply_sets_dry_run_and_escapes_the_field_manager() {
     for code in [200, 201] {
-        let (setting, answer) = dry_run(json(code, &cr()));
-        assert_eq!(answer, Ok(cr()));
+        let (api, result) = dry_run(Response::json(code, &pxc_object()));
+        assert_eq!(result, Ok(pxc_object()));
+
         let manager = "kustomize%20controller%26dryRun%3DNone";
-        let line = format!("PATCH {CR_PATH}?dryRun=All&fieldManager={manager}&force=true");
-        assert_eq!(setting.server.lines(), [line]);
-        let asked = setting.server.asked().remove(0);
-        assert_eq!(asked.headers["content-type"], "application/apply-patch+yaml");
-        assert_eq!(serde_json::from_str::<Value>(&asked.body).unwrap(), cr());
+        let line = format!("PATCH {PXC_PATH}?dryRun=All&fieldManager={manager}&force=true");
+        assert_eq!(api.sorted_requests(), [line]);
+
+        let sent = api.requests().remove(0);
+        assert_eq!(sent.headers["content-type"], "application/apply-patch+yaml");
+        assert_eq!(sent.json(), pxc_object());
     }
 }
 
 #[test]
-fn every_refusal_of_a_dry_run_is_said_as_what_it_is() {
-    let owned = json!({"causes": [
-        {"reason": "FieldManagerConflict", "message": "conflict with \"kubectl-edit\" using pxc.percona.com/v1", "field": ".spec.size"},
-        {"reason": "FieldManagerConflict", "message": "conflict with \"ops\"", "field": ".spec.pause"},
-    ]});
+fn each_refusal_of_a_dry_run_has_its_own_error() {
+    let conflicts = json!({
+        "causes": [
+            {
+                "reason": "FieldManagerConflict",
+                "message": "conflict with \"kubectl-edit\" using pxc.percona.com/v1",
+                "field": ".spec.size",
+            },
+            {
+                "reason": "FieldManagerConflict",
+                "message": "conflict with \"ops\"",
+                "field": ".spec.pause",
+            },
+        ],
+    });
     let fields = json!({"causes": [{"reason": "FieldValueInvalid", "message": "m", "field": "spec.size"}]});
     let denied = "perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: User \"dev\" cannot patch resource \"perconaxtradbclusters\" in API group \"pxc.percona.com\" in the namespace \"pxc\"";
     let policy = "perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: only dry runs";
-    for (play, reason, fact, hint) in [
+    for (response, reason, message, hint) in [
         (
-            status(409, "Conflict", "2 conflicts", owned),
+            failure_with_details(409, "Conflict", "2 conflicts", conflicts),
             Reason::Conflict,
             "other field managers own what would change: `kubectl-edit` using pxc.percona.com/v1 owns `.spec.size`, `ops` owns `.spec.pause`",
             None,
         ),
         (
-            status(422, "Invalid", "too many", fields),
+            failure_with_details(422, "Invalid", "too many", fields),
             Reason::Rejected,
             "the API server rejects the object: too many",
             Some("`spec.size` in Git"),
         ),
         (
-            status(500, "", "failed to create typed patch object (pxc/c1): .spec.size: expected integer", json!({})),
+            failure(500, "", "failed to create typed patch object (pxc/c1): .spec.size: expected integer"),
             Reason::Rejected,
             "the API server rejects the object: failed to create typed patch object (pxc/c1): .spec.size: expected integer",
             None,
         ),
         (
-            status(403, "Forbidden", denied, json!({})),
+            failure(403, "Forbidden", denied),
             Reason::Forbidden,
             "user `dev` may not `patch` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
             Some("grant verb `patch` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`"),
         ),
         (
-            status(403, "Forbidden", policy, json!({})),
+            failure(403, "Forbidden", policy),
             Reason::Rejected,
             "an admission rule rejects the object: perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: only dry runs",
             None,
         ),
-        (no_namespace(), Reason::Rejected, "namespace `pxc` does not exist", Some("kubectl create namespace pxc")),
-        (not_found(), Reason::CannotTell, "the object was deleted during the request", None),
         (
-            Play::Answer(404, "text/html", "", String::new()),
+            namespace_not_found(),
+            Reason::Rejected,
+            "namespace `pxc` does not exist",
+            Some("kubectl create namespace pxc"),
+        ),
+        (object_not_found(PXC_PATH), Reason::CannotTell, "the object was deleted during the request", None),
+        (
+            typed_response(404, "text/html", ""),
             Reason::CannotTell,
             "got 404: the configured server does not look like a Kubernetes API server",
             None,
         ),
         (
-            json(200, &json!({"kind": "Status", "apiVersion": "v1", "status": "Success"})),
+            Response::json(200, &json!({"kind": "Status", "apiVersion": "v1", "status": "Success"})),
             Reason::CannotTell,
             "the answer is a status, not an object",
             None,
         ),
     ] {
-        let expected = Trouble { reason, fact: fact.to_owned(), hint: hint.map(Into::into) };
-        assert_eq!(dry_run(play).1, Err(expected));
+        let expected = Trouble { reason, fact: message.to_owned(), hint: hint.map(Into::into) };
+        assert_eq!(dry_run(response).1, Err(expected));
     }
 }
 
 #[test]
-fn a_kind_that_is_not_served_is_no_dry_run() {
-    let setting = Setting::of(healthy_but([]));
-    let id = ObjectId { kind: "Nope".to_owned(), ..cr_id() };
+fn a_dry_run_of_an_unknown_kind_is_rejected() {
+    let api = healthy_api();
+    let id = ObjectId { kind: "Nope".to_owned(), ..pxc_id() };
     let request = DryRunRequest { id: id.clone(), ..request() };
-    let fact = "the API server does not know kind `Nope` of `pxc.percona.com/v1`";
-    let expected = Trouble::new(Reason::Rejected, fact).hint("apply its CustomResourceDefinition first");
-    assert_eq!(setting.cluster().dry_run(&[request]), [(id, Err(expected))].into());
+    let message = "the API server does not know kind `Nope` of `pxc.percona.com/v1`";
+    let expected = Trouble::new(Reason::Rejected, message).hint("apply its CustomResourceDefinition first");
+    assert_eq!(api.client().dry_run(&[request]), [(id, Err(expected))].into());
 }
 
 #[test]
-fn schemas_are_read_and_what_is_no_schema_is_trouble() {
+fn a_missing_or_invalid_schema_is_an_error() {
     let document = json!({"openapi": "3.0.0", "components": {}});
-    let setting = Setting::of(healthy_but([
-        ("/openapi/v3/apis/pxc.percona.com/v1", json(200, &document)),
-        ("/openapi/v3/api/v1", json(200, &json!({"swagger": "2.0"}))),
-    ]));
-    let wanted = ["pxc.percona.com/v1", "v1", "apps/v1"].map(str::to_owned);
-    let trouble = |fact: &str| Err(Trouble::new(Reason::CannotTell, fact));
+    let api = healthy_api_with([
+        ("/openapi/v3/apis/pxc.percona.com/v1", Response::json(200, &document)),
+        ("/openapi/v3/api/v1", Response::json(200, &json!({"swagger": "2.0"}))),
+    ]);
+    let api_versions = ["pxc.percona.com/v1", "v1", "apps/v1"].map(str::to_owned);
+    let error = |message: &str| Err(Trouble::new(Reason::CannotTell, message));
     let expected = [
-        ("apps/v1".to_owned(), trouble("the API server publishes no schema of `apps/v1`")),
+        ("apps/v1".to_owned(), error("the API server publishes no schema of `apps/v1`")),
         ("pxc.percona.com/v1".to_owned(), Ok(document)),
-        ("v1".to_owned(), trouble("the schema of `v1` is not an OpenAPI v3 document")),
+        ("v1".to_owned(), error("the schema of `v1` is not an OpenAPI v3 document")),
     ];
-    assert_eq!(setting.cluster().documents(&wanted), expected.into());
+    assert_eq!(api.client().documents(&api_versions), expected.into());
 }

@@ -1,17 +1,16 @@
-//! Logs of containers: whole ones, ends of long ones, and every way in which there is none.
+//! Reading container logs: request options, the size limit, errors and retries.
 
 use leeward::kubernetes::{LogRequest, Run};
 use leeward::model::live::{Reason, Trouble};
 use serde_json::json;
 
-use crate::kubernetes::server::{Play, json};
-use crate::kubernetes::setting::{Setting, healthy_but, status};
+use super::fixtures::{healthy_api_with, truncated_headers, typed_response};
+use crate::support::http::Response;
+use crate::support::kube_api::responses::{failure, failure_with_details, page_not_found, plain_text};
 
-/// Where the log is.
-const LOG: &str = "/api/v1/namespaces/pxc/pods/xb-1/log?container=xtrabackup";
+const LOG_URL: &str = "/api/v1/namespaces/pxc/pods/xb-1/log?container=xtrabackup";
 
-/// Returns the log of a pod.
-fn request(pod: &str) -> LogRequest {
+fn log_request(pod: &str) -> LogRequest {
     LogRequest {
         namespace: "pxc".to_owned(),
         pod: pod.to_owned(),
@@ -22,108 +21,108 @@ fn request(pod: &str) -> LogRequest {
     }
 }
 
-/// Returns a log as an API server sends it.
-fn text(log: &str) -> Play {
-    Play::Answer(200, "text/plain", "", log.to_owned())
+fn log_response(log: &str) -> Response {
+    plain_text(200, log)
 }
 
-/// Returns what a server gives for the log.
-fn read(play: Play) -> Result<String, Trouble> {
-    let setting = Setting::of(healthy_but([(LOG, play)]));
-    let log = setting.cluster().log(&request("xb-1")).map(|log| String::from_utf8(log).unwrap());
-    log.map_err(|trouble| Trouble { fact: setting.plain(&trouble.fact), ..trouble })
-}
-
-#[test]
-fn a_log_is_asked_for_as_it_is_wanted() {
-    let whole = format!("{LOG}&previous=true&tailLines=7");
-    let setting = Setting::of(healthy_but([(whole.as_str(), text("one\ntwo\n"))]));
-    let wanted = LogRequest { run: Run::Previous, tail_lines: Some(7), ..request("xb-1") };
-    assert_eq!(setting.cluster().log(&wanted), Ok(b"one\ntwo\n".to_vec()));
-    let asked = setting.server.asked();
-    assert_eq!(asked[0].line, format!("GET {whole}"));
-    assert_eq!(asked[0].headers["accept"], "application/json, */*");
-    assert_eq!(read(text("")), Ok(String::new()));
+/// Reads the log from a server that gives this response.
+fn read_log(response: Response) -> Result<String, Trouble> {
+    let api = healthy_api_with([(LOG_URL, response)]);
+    let log = api.client().log(&log_request("xb-1")).map(|log| String::from_utf8(log).unwrap());
+    log.map_err(|error| api.mask_error(error))
 }
 
 #[test]
-fn of_a_log_that_is_too_long_the_end_is_kept() {
+fn log_options_become_query_parameters() {
+    let url = format!("{LOG_URL}&previous=true&tailLines=7");
+    let api = healthy_api_with([(url.as_str(), log_response("one\ntwo\n"))]);
+    let request = LogRequest { run: Run::Previous, tail_lines: Some(7), ..log_request("xb-1") };
+    assert_eq!(api.client().log(&request), Ok(b"one\ntwo\n".to_vec()));
+
+    let requests = api.requests();
+    assert_eq!(api.sorted_requests(), [format!("GET {url}")]);
+    assert_eq!(requests[0].headers["accept"], "application/json, */*");
+    assert_eq!(read_log(log_response("")), Ok(String::new()));
+}
+
+#[test]
+fn the_size_limit_keeps_the_end_of_a_log() {
     let long = "0123456789".repeat(1_000_000);
-    assert_eq!(read(text(&long)), Ok("0123456789".repeat(10)));
+    assert_eq!(read_log(log_response(&long)), Ok("0123456789".repeat(10)));
     let exact = "x".repeat(100);
-    assert_eq!(read(text(&exact)), Ok(exact));
+    assert_eq!(read_log(log_response(&exact)), Ok(exact));
 }
 
 #[test]
-fn every_way_in_which_there_is_no_log_is_told_apart() {
+fn each_failure_to_read_a_log_has_its_own_error() {
     let denied = "pods \"xb-1\" is forbidden: User \"dev\" cannot get resource \"pods/log\" in API group \"\" in the namespace \"pxc\"";
-    let waits = "container \"xtrabackup\" in pod \"xb-1\" is waiting to start: CreateContainerConfigError";
-    let node = "Get \"https://10.0.0.1:10250/containerLogs/pxc/xb-1/xtrabackup\": dial tcp 10.0.0.1:10250: connect: connection refused";
-    let server = "`server` and `proxy-url` of the cluster in the kubeconfig";
-    for (play, expected) in [
+    let not_started = "container \"xtrabackup\" in pod \"xb-1\" is waiting to start: CreateContainerConfigError";
+    let kubelet_error = "Get \"https://10.0.0.1:10250/containerLogs/pxc/xb-1/xtrabackup\": dial tcp 10.0.0.1:10250: connect: connection refused";
+    let server_hint = "`server` and `proxy-url` of the cluster in the kubeconfig";
+    for (response, expected) in [
         (
-            status(403, "Forbidden", denied, json!({})),
+            failure(403, "Forbidden", denied),
             Trouble::new(Reason::Forbidden, "user `dev` may not `get` `pods/log` in namespace `pxc`")
                 .hint("grant verb `get` on `pods/log` in namespace `pxc`"),
         ),
         (
-            status(400, "BadRequest", waits, json!({})),
-            Trouble::new(Reason::Absent, format!("there is no log yet: {waits}")),
+            failure(400, "BadRequest", not_started),
+            Trouble::new(Reason::Absent, format!("there is no log yet: {not_started}")),
         ),
         (
-            status(404, "NotFound", "pods \"xb-1\" not found", json!({"name": "xb-1", "kind": "pods"})),
+            failure_with_details(404, "NotFound", "pods \"xb-1\" not found", json!({"name": "xb-1", "kind": "pods"})),
             Trouble::new(Reason::Absent, "pod `pxc/xb-1` is gone"),
         ),
         (
-            status(500, "InternalError", node, json!({})),
-            Trouble::new(Reason::CannotTell, format!("the API server failed (500): {node}")),
+            failure(500, "InternalError", kubelet_error),
+            Trouble::new(Reason::CannotTell, format!("the API server failed (500): {kubelet_error}")),
         ),
         (
-            Play::Answer(200, "text/html", "", "<html>log in</html>".to_owned()),
+            typed_response(200, "text/html", "<html>log in</html>"),
             Trouble::new(Reason::CannotTell, "the answer (200) is `text/html`, so it is not from an API server")
-                .hint(server),
+                .hint(server_hint),
         ),
-        (json(200, &json!({"a": 1})), Trouble::new(Reason::CannotTell, "the answer is JSON, not a log")),
+        (Response::json(200, &json!({"a": 1})), Trouble::new(Reason::CannotTell, "the answer is JSON, not a log")),
         (
-            Play::Answer(404, "text/plain", "", "404 page not found\n".to_owned()),
+            page_not_found(),
             Trouble::new(
                 Reason::CannotTell,
                 "got 404: the configured server does not look like a Kubernetes API server",
             )
-            .hint(server),
+            .hint(server_hint),
         ),
-        (Play::Stall, Trouble::new(Reason::TimedOut, "`SERVER` did not answer completely within 3 s")),
+        (Response::Stall, Trouble::new(Reason::TimedOut, "`SERVER` did not answer completely within 3 s")),
     ] {
-        assert_eq!(read(play.clone()), Err(expected), "{play:?}");
+        assert_eq!(read_log(response.clone()), Err(expected), "{response:?}");
     }
 }
 
 #[test]
-fn half_a_log_is_no_whole_one_and_is_not_asked_for_twice() {
-    let half = "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: 100\r\n\r\nline 1\nline 2\n";
+fn a_partly_received_log_is_an_error_and_is_not_retried() {
+    let truncated = "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: 100\r\n\r\nline 1\nline 2\n";
     let broken = Trouble::new(Reason::Unreachable, "the connection to `SERVER` broke before the answer was complete");
-    assert_eq!(read(Play::Raw(half.to_owned())), Err(broken.clone()));
-    let setting = Setting::of(healthy_but([
-        (LOG, Play::Raw(half.to_owned())),
-        ("/api/v1/namespaces/pxc/pods/xb-2/log?container=xtrabackup", text("whole\n")),
-    ]));
-    let mut taken = [String::new(), String::new()];
-    let ends = setting.cluster().logs(&[request("xb-1"), request("xb-2")], &mut |number, block| {
-        taken[number] += std::str::from_utf8(block).unwrap();
+    assert_eq!(read_log(Response::Raw(truncated.into())), Err(broken.clone()));
+
+    let api = healthy_api_with([
+        (LOG_URL, Response::Raw(truncated.into())),
+        ("/api/v1/namespaces/pxc/pods/xb-2/log?container=xtrabackup", log_response("whole\n")),
+    ]);
+    let mut received = [String::new(), String::new()];
+    let results = api.client().logs(&[log_request("xb-1"), log_request("xb-2")], &mut |index, block| {
+        received[index] += std::str::from_utf8(block).unwrap();
     });
-    let ends: Vec<_> = ends
-        .into_iter()
-        .map(|end| end.map_err(|trouble| Trouble { fact: setting.plain(&trouble.fact), ..trouble }))
-        .collect();
-    assert_eq!(ends, [Err(broken), Ok(())]);
-    assert_eq!(taken, ["line 1\nline 2\n", "whole\n"]);
-    assert_eq!(setting.server.lines().len(), 2);
+    let results: Vec<_> = results.into_iter().map(|result| result.map_err(|error| api.mask_error(error))).collect();
+    assert_eq!(results, [Err(broken), Ok(())]);
+    assert_eq!(received, ["line 1\nline 2\n", "whole\n"]);
+    assert_eq!(api.sorted_requests().len(), 2);
 }
 
 #[test]
-fn a_log_of_which_nothing_came_is_asked_for_again() {
-    let later = Play::Then(Box::new(Play::CutInHeaders), Box::new(text("here\n")));
-    assert_eq!(read(later), Ok("here\n".to_owned()));
-    let busy = Play::Answer(429, "application/json", "", "{}".to_owned());
-    assert_eq!(read(Play::Then(Box::new(busy), Box::new(text("here\n")))), Ok("here\n".to_owned()));
+fn a_log_is_retried_if_no_byte_of_it_arrived() {
+    for first_response in [truncated_headers(), Response::json(429, "{}")] {
+        let api = healthy_api_with([(LOG_URL, log_response("here\n"))]);
+        api.respond_once(LOG_URL, first_response);
+
+        assert_eq!(api.client().log(&log_request("xb-1")), Ok(b"here\n".to_vec()));
+    }
 }

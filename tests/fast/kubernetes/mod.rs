@@ -1,24 +1,14 @@
-//! The cluster room against an API server that plays a script, and that fails in every way there is.
-//! Must never reach a real network: everything is on 127.0.0.1.
+//! Tests of the Kubernetes client, `leeward::kubernetes`, against a fake API server that injects faults.
 
-mod access;
-mod bodies;
-mod diagnosed;
+mod batch_reads;
+mod broken_responses;
+mod connection;
 mod dry_runs;
-mod environment;
-pub(crate) mod incident;
-mod listing;
+mod error_statuses;
+mod fixtures;
+mod kubeconfig_lookup;
 mod lists;
 mod logs;
-mod many;
-mod probed;
-mod proof;
-mod revoked;
-mod saved;
-pub(crate) mod server;
-pub(crate) mod setting;
-pub(crate) mod static_api;
-mod status;
-mod unseen;
-mod words;
-mod writing;
+mod reads;
+mod redaction;
+mod writes_and_watches;

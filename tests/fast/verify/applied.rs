@@ -1,64 +1,67 @@
-//! The second check: whose revision the controller applied. Argo CD's cases of docs/gitops.md 1.3 and 1.6 are played here;
-//! those that can be produced for real are in `tests/real` too.
+//! The `applied` check asks whether Flux or Argo CD applied a revision that contains the change. The `intended` check
+//! compares the live cluster with Git. In expected messages, `MERGE` is the merge commit and `BASE` its parent.
+//!
+//! The Argo CD cases follow sections 1.3 and 1.6 of docs/gitops.md. `tests/real` repeats those that it can reproduce.
 
 use serde_json::{Value, json};
 
+use super::helpers::{ReportedCheck, find_check};
 use crate::support::kube_api::path_of;
-use crate::support::merged_incident::{KUSTOMIZATION, SOURCE, Scene, kustomization, live, source};
-use crate::support::repo::World;
+use crate::support::merged_incident::{IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, kustomization, live, source};
+use crate::support::repo::TestRepo;
 
-/// Returns the line of a check with its hint, where the answer has one; commits by their names.
-fn check(scene: &Scene, name: &str) -> (String, String) {
-    let run = scene.verify(&["--timeout", "0", "--format", "json"]);
-    let answer: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
-    let found = answer["checks"].as_array().unwrap().iter().find(|check| check["name"] == name).cloned();
-    let found = found.unwrap_or_else(|| panic!("no check `{name}`: {answer:#}"));
-    let text = |value: &Value| scene.named(value.as_str().unwrap_or_default());
-    (format!("{}: {}", found["outcome"].as_str().unwrap(), text(&found["fact"])), text(&found["hint"]))
+/// Runs `verify` once and returns a check in which commit ids are replaced by `MERGE`, `OURS` and `BASE`.
+fn masked_check(fixture: &IncidentFixture, name: &str) -> ReportedCheck {
+    let mut run = fixture.verify_once(&[]);
+    run.stdout = fixture.mask_commit_ids(&run.stdout);
+    find_check(&run, name)
 }
 
-/// Returns the base before the merge.
-fn before(scene: &Scene) -> String {
-    scene.world.git(&["rev-parse", "main~1"])
+fn commit_before_merge(fixture: &IncidentFixture) -> String {
+    fixture.repo.rev_parse("main~1")
 }
 
 #[test]
-fn an_older_revision_is_not_ours_however_ready_it_is() {
-    let scene = Scene::applied();
-    let old = before(&scene);
-    scene.api.put(kustomization(&old));
+fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
+    let fixture = IncidentFixture::applied();
+    let old = commit_before_merge(&fixture);
+    fixture.api.put(kustomization(&old));
     let name = "Flux `Kustomization flux-system/pxc-a`";
-    let want = format!("waiting: {name}: it applied main@sha1:BASE, which does not have the change");
-    assert_eq!(check(&scene, "applied"), (want, "--reconcile".to_owned()));
-    scene.api.change(SOURCE, |source| source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into());
-    let want = format!(
+    let expected = format!("waiting: {name}: it applied main@sha1:BASE, which does not have the change");
+    masked_check(&fixture, "applied").assert_summary(&expected).assert_hint("--reconcile");
+
+    fixture
+        .api
+        .change(SOURCE_PATH, |source| source["status"]["artifact"]["revision"] = format!("main@sha1:{old}").into());
+    let expected = format!(
         "{name}: it applied main@sha1:BASE, which does not have the change; its source `GitRepository flux-system/gitops` has main@sha1:BASE"
     );
-    assert_eq!(check(&scene, "applied").0, format!("waiting: {want}"));
+    masked_check(&fixture, "applied").assert_outcome("waiting", &expected);
 }
 
 #[test]
-fn what_is_suspended_waits_for_a_person_and_says_for_what() {
-    let scene = Scene::applied();
-    let old = before(&scene);
+fn a_suspended_kustomization_fails_with_a_hint_to_resume_it() {
+    let fixture = IncidentFixture::applied();
+    let old = commit_before_merge(&fixture);
     let mut object = kustomization(&old);
     object["spec"]["suspend"] = true.into();
-    scene.api.put(object);
-    let want = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
+    fixture.api.put(object);
+    let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
     let hint = "flux resume kustomization pxc-a --namespace flux-system";
-    assert_eq!(check(&scene, "applied"), (want.to_owned(), hint.to_owned()));
-    let mut object = kustomization(&scene.world.git(&["rev-parse", "main"]));
+    masked_check(&fixture, "applied").assert_summary(expected).assert_hint(hint);
+
+    let mut object = kustomization(&fixture.repo.rev_parse("main"));
     object["spec"]["suspend"] = true.into();
-    scene.api.put(object);
-    assert!(check(&scene, "applied").0.starts_with("passed: "), "what was applied before the suspension counts");
+    fixture.api.put(object);
+    assert_eq!(masked_check(&fixture, "applied").outcome, "passed", "it applied the change before the suspension");
 }
 
 #[test]
-fn a_build_or_an_apply_that_fails_is_said_at_once_in_the_controller_s_words() {
-    let scene = Scene::applied();
-    let old = before(&scene);
-    let new = scene.world.git(&["rev-parse", "main"]);
-    for (reason, message, outcome, says) in [
+fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
+    let fixture = IncidentFixture::applied();
+    let old = commit_before_merge(&fixture);
+    let new = fixture.repo.rev_parse("main");
+    for (reason, message, outcome, detail) in [
         (
             "BuildFailed",
             "kustomize build failed:\n  no such file",
@@ -100,105 +103,129 @@ fn a_build_or_an_apply_that_fails_is_said_at_once_in_the_controller_s_words() {
         object["status"]["lastAttemptedRevision"] = format!("main@sha1:{new}").into();
         object["status"]["conditions"] =
             json!([{"type": "Ready", "status": "False", "reason": reason, "message": message}]);
-        scene.api.put(object);
-        let (said, _) = check(&scene, "applied");
+        fixture.api.put(object);
+
         let name = "Flux `Kustomization flux-system/pxc-a`";
         let colon = if outcome == "waiting" { ":" } else { "" };
-        assert_eq!(said, format!("{outcome}: {name}{colon} {says}"));
+        masked_check(&fixture, "applied").assert_outcome(outcome, &format!("{name}{colon} {detail}"));
     }
 }
 
 #[test]
-fn no_word_of_a_controller_shows_a_password() {
-    let scene = Scene::applied();
-    let old = before(&scene);
-    scene.api.put(kustomization(&old));
-    scene.api.change(SOURCE, |source| {
-        source["status"] = json!({"artifact": {"revision": format!("main@sha1:{old}")}, "conditions": [{"type": "Ready",
-            "status": "False", "reason": "GitOperationFailed",
-            "message": "failed to checkout: https://bot:sesame@git.example/gitops: 401"}]});
+fn a_password_in_a_controller_message_is_masked() {
+    let mut fixture = IncidentFixture::applied();
+    fixture.repo.enable_details();
+    let old = commit_before_merge(&fixture);
+    fixture.api.put(kustomization(&old));
+    fixture.api.change(SOURCE_PATH, |source| {
+        source["status"] = json!({
+            "artifact": {"revision": format!("main@sha1:{old}")},
+            "conditions": [{
+                "type": "Ready",
+                "status": "False",
+                "reason": "GitOperationFailed",
+                "message": "failed to checkout: https://bot:sesame@git.example/gitops: 401",
+            }],
+        });
     });
-    let run = scene.verify(&["--timeout", "3"]);
+    let run = fixture.verify(&["--timeout", "3"]);
     assert!(run.stdout.contains("GitOperationFailed: failed to checkout:"), "{}", run.stdout);
     assert!(run.stdout.contains("https://***@git.example/gitops"), "{}", run.stdout);
     assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
 }
 
 #[test]
-fn a_revision_that_is_not_here_is_fetched_before_anybody_judges() {
-    let scene = Scene::applied();
-    scene.api.put(kustomization(&"f".repeat(40)));
-    let want =
+fn a_revision_that_the_clone_lacks_needs_a_fetch() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.put(kustomization(&"f".repeat(40)));
+    let expected =
         "cannot-tell: Flux `Kustomization flux-system/pxc-a` applied main@sha1:fffffff, which is not in this clone";
-    assert_eq!(check(&scene, "applied"), (want.to_owned(), "git fetch".to_owned()));
+    masked_check(&fixture, "applied").assert_summary(expected).assert_hint("git fetch");
 }
 
 #[test]
-fn a_right_that_is_missing_is_named_and_the_cluster_itself_still_tells() {
-    let scene = Scene::applied();
-    scene.api.deny("get", "kustomizations");
-    let (said, hint) = check(&scene, "applied");
-    let want = "cannot-tell: `Kustomization flux-system/pxc-a` was not read: user `ci` may not `get` \
+fn the_cluster_is_compared_with_git_even_if_the_kustomization_is_forbidden() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.deny("get", "kustomizations");
+
+    let expected = "cannot-tell: `Kustomization flux-system/pxc-a` was not read: user `ci` may not `get` \
                 `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`";
-    assert_eq!(said, want);
     let grant = "grant verb `get` on `kustomizations.kustomize.toolkit.fluxcd.io` in namespace `flux-system`";
-    assert_eq!(hint, grant);
-    assert!(check(&scene, "intended").0.starts_with("passed: "));
+    masked_check(&fixture, "applied").assert_summary(expected).assert_hint(grant);
+    assert_eq!(masked_check(&fixture, "intended").outcome, "passed");
 }
 
 #[test]
-fn a_controller_of_another_cluster_is_none_of_this_one() {
-    let scene = Scene::applied();
-    scene.api.play(|_, objects| drop(objects.remove(KUSTOMIZATION)));
-    let want =
+fn a_missing_kustomization_suggests_another_context() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.play(|_, objects| drop(objects.remove(KUSTOMIZATION_PATH)));
+    let expected =
         "failed: `Kustomization flux-system/pxc-a`, which applies this root according to Git, is not on this cluster";
-    assert_eq!(check(&scene, "applied"), (want.to_owned(), "--context NAME".to_owned()));
+    masked_check(&fixture, "applied").assert_summary(expected).assert_hint("--context NAME");
 }
 
 #[test]
-fn a_controller_that_applies_another_folder_is_there_and_not_the_one_of_git() {
-    let scene = Scene::applied();
-    scene.api.change(KUSTOMIZATION, |object| object["spec"]["path"] = "./clusters/prod-b/pxc".into());
-    let want = "failed: `Kustomization flux-system/pxc-a` on this cluster applies another folder, or to another cluster, than Git says";
+fn a_kustomization_with_another_path_than_in_git_fails() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.change(KUSTOMIZATION_PATH, |object| object["spec"]["path"] = "./clusters/prod-b/pxc".into());
+    let expected = "failed: `Kustomization flux-system/pxc-a` on this cluster applies another folder, or to another cluster, than Git says";
     let hint = "kubectl describe kustomization pxc-a -n flux-system";
-    assert_eq!(check(&scene, "applied"), (want.to_owned(), hint.to_owned()));
+    masked_check(&fixture, "applied").assert_summary(expected).assert_hint(hint);
 }
 
 #[test]
-fn a_field_taken_back_by_hand_fails_although_the_revision_is_ours() {
-    let scene = Scene::applied();
-    let mut object = live(&scene.world, "main");
+fn a_manual_edit_of_the_cluster_fails_although_the_revision_is_applied() {
+    let fixture = IncidentFixture::applied();
+    let mut object = live(&fixture.repo, "main");
     object["spec"]["backup"]["pitr"]["enabled"] = true.into();
     object["spec"]["backup"]["storages"].as_object_mut().unwrap().remove("minio-b-weekly");
-    scene.api.put(object);
-    let (said, hint) = check(&scene, "intended");
-    let want =
+    fixture.api.put(object);
+
+    let expected =
         "failed: the cluster differs from Git: `spec.backup.pitr.enabled`, `spec.backup.storages.minio-b-weekly`";
-    assert_eq!((said.as_str(), hint.as_str()), (want, "--reconcile"));
+    masked_check(&fixture, "intended").assert_summary(expected).assert_hint("--reconcile");
 }
 
-/// The repository with Argo CD in place of Flux, merged and applied; `status` is that of the Application, in which `OURS`
-/// and `BASE` stand for the merge and the commit before.
-fn argo(status: &Value, spec: &Value) -> Scene {
-    let scene = Scene::of(|world| {
-        let spec = json!({"source": {"repoURL": "https://git.example/gitops", "path": "clusters/prod-a/pxc", "targetRevision": "main"},
-            "destination": {"server": "https://kubernetes.default.svc", "namespace": "pxc-a"}, "syncPolicy": {"automated": {}}});
-        let object = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
-            "metadata": {"name": "pxc-a", "namespace": "argocd"}, "spec": spec});
-        std::fs::remove_file(world.repo().join("flux/pxc-a.yaml")).unwrap();
-        world.write("argo/pxc-a.yaml", &object.to_string());
-        world.commit("Argo CD");
+/// Returns a merged and applied failover in a repository that uses Argo CD instead of Flux.
+fn argo_fixture() -> IncidentFixture {
+    let fixture = IncidentFixture::proposed_after(|repo| {
+        let spec = json!({
+            "source": {
+                "repoURL": "https://git.example/gitops",
+                "path": "clusters/prod-a/pxc",
+                "targetRevision": "main",
+            },
+            "destination": {"server": "https://kubernetes.default.svc", "namespace": "pxc-a"},
+            "syncPolicy": {"automated": {}},
+        });
+        let object = json!({
+            "apiVersion": "argoproj.io/v1alpha1",
+            "kind": "Application",
+            "metadata": {"name": "pxc-a", "namespace": "argocd"},
+            "spec": spec,
+        });
+        std::fs::remove_file(repo.repo().join("flux/pxc-a.yaml")).unwrap();
+        repo.write("argo/pxc-a.yaml", &object.to_string());
+        repo.commit("Argo CD");
     });
-    let merge = scene.merge();
-    scene.api.put(live(&scene.world, "main"));
-    let mut object: Value = serde_json::from_str(&scene.world.read("argo/pxc-a.yaml")).unwrap();
+    fixture.merge();
+    fixture.api.put(live(&fixture.repo, "main"));
+    fixture
+}
+
+/// Stores the live Application. `overrides` has fields of its `spec`, or the top-level field `operation`.
+///
+/// In `status`, `OURS` stands for the merge commit, `BASE` for its parent and `HYDRATED` for its hydrated commit.
+fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value) {
+    let merge = fixture.repo.rev_parse("main");
+    let mut object: Value = serde_json::from_str(&fixture.repo.read("argo/pxc-a.yaml")).unwrap();
     let mut text = status.to_string();
     if text.contains("HYDRATED") {
-        text = text.replace("HYDRATED", &hydrated(&scene.world, &merge));
+        text = text.replace("HYDRATED", &create_hydrated_commit(&fixture.repo, &merge));
     }
-    let text = text.replace("OURS", &merge).replace("BASE", &before(&scene));
+    let text = text.replace("OURS", &merge).replace("BASE", &commit_before_merge(fixture));
     object["status"] = serde_json::from_str(&text).unwrap();
-    for (name, value) in spec.as_object().into_iter().flatten() {
+    for (name, value) in overrides.as_object().into_iter().flatten() {
         if name == "operation" {
             object["operation"] = value.clone();
         } else {
@@ -207,84 +234,141 @@ fn argo(status: &Value, spec: &Value) -> Scene {
     }
     let path = path_of(&object);
     assert!(path.ends_with("/applications/pxc-a"));
-    scene.api.put(object);
-    scene
+
+    fixture.api.put(object);
 }
 
-/// Returns a commit with what Argo CD's hydrator made of another one.
-fn hydrated(world: &World, dry: &str) -> String {
-    world.write("hydrator.metadata", &json!({"drySha": dry}).to_string());
-    let blob = world.git(&["hash-object", "-w", "hydrator.metadata"]);
-    std::fs::remove_file(world.repo().join("hydrator.metadata")).unwrap();
-    world.git(&["read-tree", "--empty"]);
-    world.git(&["update-index", "--add", "--cacheinfo", &format!("100644,{blob},hydrator.metadata")]);
-    let tree = world.git(&["write-tree"]);
-    world.git(&["read-tree", "HEAD"]);
-    world.git(&["commit-tree", "-m", "hydrated", &tree])
+/// Creates a commit as Argo CD's source hydrator would: its `hydrator.metadata` names the source commit.
+fn create_hydrated_commit(repo: &TestRepo, source_commit: &str) -> String {
+    repo.write("hydrator.metadata", &json!({"drySha": source_commit}).to_string());
+    let blob = repo.git(&["hash-object", "-w", "hydrator.metadata"]);
+    std::fs::remove_file(repo.repo().join("hydrator.metadata")).unwrap();
+    repo.git(&["read-tree", "--empty"]);
+    repo.git(&["update-index", "--add", "--cacheinfo", &format!("100644,{blob},hydrator.metadata")]);
+    let tree = repo.git(&["write-tree"]);
+    repo.git(&["read-tree", "HEAD"]);
+    repo.git(&["commit-tree", "-m", "hydrated", &tree])
 }
 
 #[test]
-fn a_commit_of_the_hydrator_counts_as_the_one_that_it_was_made_from() {
-    let status = json!({"sync": {"status": "Synced", "revision": "HYDRATED"},
-        "operationState": {"phase": "Succeeded", "syncResult": {"revision": "HYDRATED"}}});
-    let said = check(&argo(&status, &json!({})), "applied").0;
-    assert!(said.starts_with("passed: Argo CD `Application argocd/pxc-a` synced "), "{said}");
+fn a_hydrated_commit_counts_as_its_source_commit() {
+    let status = json!({
+        "sync": {"status": "Synced", "revision": "HYDRATED"},
+        "operationState": {"phase": "Succeeded", "syncResult": {"revision": "HYDRATED"}},
+    });
+    let fixture = argo_fixture();
+    put_application(&fixture, &status, &json!({}));
+
+    let summary = masked_check(&fixture, "applied").summary();
+    assert!(summary.starts_with("passed: Argo CD `Application argocd/pxc-a` synced "), "{summary}");
 }
 
 #[test]
 #[expect(clippy::too_many_lines, reason = "a table of cases")]
-fn argo_cd_is_believed_for_what_it_synced_and_not_for_what_it_shows() {
-    let succeeded = |revision: &str| json!({"phase": "Succeeded", "finishedAt": "2026-11-22T10:14:07Z", "syncResult": {"revision": revision}});
-    let selective = json!({"phase": "Succeeded", "operation": {"sync": {"resources": [{"kind": "ConfigMap", "name": "x"}]}},
-        "syncResult": {"revision": "OURS", "resources": [{"kind": "ConfigMap", "name": "x", "status": "Synced"}]}});
-    let failed = json!({"phase": "Failed", "message": "one or more objects failed", "syncResult": {"revision": "OURS",
-        "resources": [{"kind": "PerconaXtraDBCluster", "name": "cluster1", "status": "SyncFailed", "message": "denied"}]}});
-    let dry = json!({"phase": "Succeeded", "finishedAt": "2026-11-22T10:14:07Z", "operation": {"sync": {"dryRun": true}},
-        "syncResult": {"revision": "OURS"}});
+fn argo_cd_passes_only_if_the_change_was_synced() {
+    let fixture = argo_fixture();
+    let succeeded = |revision: &str| {
+        json!({
+            "phase": "Succeeded",
+            "finishedAt": "2026-11-22T10:14:07Z",
+            "syncResult": {"revision": revision},
+        })
+    };
+    let selective = json!({
+        "phase": "Succeeded",
+        "operation": {"sync": {"resources": [{"kind": "ConfigMap", "name": "x"}]}},
+        "syncResult": {
+            "revision": "OURS",
+            "resources": [{"kind": "ConfigMap", "name": "x", "status": "Synced"}],
+        },
+    });
+    let failed = json!({
+        "phase": "Failed",
+        "message": "one or more objects failed",
+        "syncResult": {
+            "revision": "OURS",
+            "resources": [{
+                "kind": "PerconaXtraDBCluster",
+                "name": "cluster1",
+                "status": "SyncFailed",
+                "message": "denied",
+            }],
+        },
+    });
+    let dry_run = json!({
+        "phase": "Succeeded",
+        "finishedAt": "2026-11-22T10:14:07Z",
+        "operation": {"sync": {"dryRun": true}},
+        "syncResult": {"revision": "OURS"},
+    });
     let name = "Argo CD `Application argocd/pxc-a`";
-    for (status, spec, want) in [
+    for (status, overrides, expected) in [
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": dry}),
+            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": dry_run}),
             json!({}),
             format!("waiting: {name} is OutOfSync at MERGE; the last sync was a dry run"),
         ),
         (
-            json!({"sync": {"status": "Synced", "revision": "OURS"}, "operationState": succeeded("OURS")}),
+            json!({
+                "sync": {"status": "Synced", "revision": "OURS"},
+                "operationState": succeeded("OURS"),
+            }),
             json!({}),
             format!("passed: {name} synced MERGE at 10:14:07"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": succeeded("OURS")}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "operationState": succeeded("OURS"),
+            }),
             json!({}),
             format!("passed: {name} synced MERGE at 10:14:07, but is OutOfSync again"),
         ),
         (
-            json!({"sync": {"status": "Synced", "revision": "BASE"}, "operationState": succeeded("BASE")}),
+            json!({
+                "sync": {"status": "Synced", "revision": "BASE"},
+                "operationState": succeeded("BASE"),
+            }),
             json!({}),
             format!("waiting: {name} is at BASE, which does not have the change"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": succeeded("BASE")}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "operationState": succeeded("BASE"),
+            }),
             json!({}),
             format!("waiting: {name} is OutOfSync at MERGE"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": succeeded("BASE")}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "operationState": succeeded("BASE"),
+            }),
             json!({"syncPolicy": {}}),
             format!("failed: {name} is OutOfSync at MERGE, and it does not sync by itself"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": succeeded("BASE")}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "operationState": succeeded("BASE"),
+            }),
             json!({"operation": {"sync": {}}}),
             format!("waiting: {name} syncs BASE"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": selective}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "operationState": selective,
+            }),
             json!({}),
             format!("waiting: {name} is OutOfSync at MERGE; the last sync included only other objects"),
         ),
         (
-            json!({"sync": {"status": "Synced", "revision": "OURS"}, "operationState": succeeded("BASE")}),
+            json!({
+                "sync": {"status": "Synced", "revision": "OURS"},
+                "operationState": succeeded("BASE"),
+            }),
             json!({}),
             format!("passed: {name} is Synced at MERGE without a sync of it"),
         ),
@@ -294,45 +378,67 @@ fn argo_cd_is_believed_for_what_it_synced_and_not_for_what_it_shows() {
             format!("failed: {name} does not apply MERGE; the last sync Failed: denied"),
         ),
         (
-            json!({"sync": {"status": "OutOfSync", "revision": "OURS"}, "operationState": failed,
-                "history": [{"id": 0, "revision": "BASE", "deployedAt": "2026-11-22T09:00:00Z"},
-                    {"id": 1, "revision": "OURS", "deployedAt": "2026-11-22T10:14:07Z"}]}),
+            json!({
+                "sync": {"status": "OutOfSync", "revision": "OURS"},
+                "operationState": failed,
+                "history": [
+                    {"id": 0, "revision": "BASE", "deployedAt": "2026-11-22T09:00:00Z"},
+                    {"id": 1, "revision": "OURS", "deployedAt": "2026-11-22T10:14:07Z"},
+                ],
+            }),
             json!({}),
             format!("passed: {name} deployed MERGE at 10:14:07, but is OutOfSync again; the last sync Failed: denied"),
         ),
         (
-            json!({"sync": {"status": "Unknown"}, "conditions": [{"type": "ComparisonError", "message": "rpc error: build failed"}]}),
+            json!({
+                "sync": {"status": "Unknown"},
+                "conditions": [{"type": "ComparisonError", "message": "rpc error: build failed"}],
+            }),
             json!({}),
             format!("waiting: {name} was not compared with Git yet; ComparisonError: rpc error: build failed"),
         ),
         (
-            json!({"sync": {"status": "Synced", "revisions": ["ffffffffffffffffffffffffffffffffffffffff", "OURS"]},
-                "operationState": {"phase": "Succeeded", "syncResult": {"revisions": ["x", "OURS"]}}}),
-            json!({"source": null, "sources": [{"repoURL": "https://charts", "chart": "x"}, {"repoURL": "https://git.example/gitops", "path": "clusters/prod-a/pxc"}]}),
+            json!({
+                "sync": {
+                    "status": "Synced",
+                    "revisions": ["ffffffffffffffffffffffffffffffffffffffff", "OURS"],
+                },
+                "operationState": {
+                    "phase": "Succeeded",
+                    "syncResult": {"revisions": ["x", "OURS"]},
+                },
+            }),
+            json!({
+                "source": null,
+                "sources": [
+                    {"repoURL": "https://charts", "chart": "x"},
+                    {"repoURL": "https://git.example/gitops", "path": "clusters/prod-a/pxc"},
+                ],
+            }),
             format!("passed: {name} synced MERGE"),
         ),
     ] {
-        let scene = argo(&status, &spec);
-        assert_eq!(check(&scene, "applied").0, want, "{status}");
+        put_application(&fixture, &status, &overrides);
+        assert_eq!(masked_check(&fixture, "applied").summary(), expected, "{status}");
     }
 }
 
 #[test]
-fn what_the_base_has_since_the_applied_commit_may_still_come() {
-    let scene = Scene::applied();
-    scene.world.replace("base/pxc/cluster.yaml", "timeBetweenUploads: 60", "timeBetweenUploads: 90");
-    scene.world.commit("slower uploads");
-    let outcome = |scene: &Scene| {
-        let run = scene.verify(&["--timeout", "0", "--format", "json"]);
-        let answer: Value = serde_json::from_str(&run.stdout).unwrap();
-        let checks = answer["checks"].as_array().unwrap();
-        let of = |name: &str| checks.iter().find(|check| check["name"] == name).unwrap()["outcome"].clone();
-        (of("applied"), of("intended"))
-    };
-    assert_eq!(outcome(&scene), ("passed".into(), "waiting".into()));
-    // Once it is applied, what is not there was taken back.
-    let tip = scene.world.git(&["rev-parse", "main"]);
-    scene.api.put(kustomization(&tip));
-    scene.api.put(source(&tip));
-    assert_eq!(outcome(&scene), ("passed".into(), "failed".into()));
+fn a_difference_is_waited_for_while_a_later_commit_is_not_applied() {
+    let fixture = IncidentFixture::applied();
+    fixture.repo.replace("base/pxc/cluster.yaml", "timeBetweenUploads: 60", "timeBetweenUploads: 90");
+    fixture.repo.commit("slower uploads");
+
+    let run = fixture.verify_once(&[]);
+    assert_eq!(find_check(&run, "applied").outcome, "passed");
+    assert_eq!(find_check(&run, "intended").outcome, "waiting");
+
+    // Once Flux has applied that commit, a remaining difference means that the cluster was edited.
+    let tip = fixture.repo.rev_parse("main");
+    fixture.api.put(kustomization(&tip));
+    fixture.api.put(source(&tip));
+
+    let run = fixture.verify_once(&[]);
+    assert_eq!(find_check(&run, "applied").outcome, "passed");
+    assert_eq!(find_check(&run, "intended").outcome, "failed");
 }

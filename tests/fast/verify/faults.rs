@@ -1,180 +1,185 @@
-//! What goes wrong on the way: a server that is away, one that never was there, a deadline, a base that moves, a person who
-//! takes the change back while it is followed.
+//! `verify` polls until its checks finish. These tests disturb it with outages, timeouts and concurrent changes.
 
-use std::net::TcpListener;
 use std::time::{Duration, Instant};
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::support::merged_incident::{BACKUP, CLUSTER, KUSTOMIZATION, SOURCE, Scene, live};
-use crate::support::repo::NOW;
+use super::helpers::find_check;
+use crate::support::git;
+use crate::support::http::{Response, Server};
+use crate::support::kube_api::kubeconfig_for;
+use crate::support::merged_incident::{
+    CLUSTER, IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, TEST_BACKUP_PATH, kustomization, live, source,
+};
 
-/// Returns the outcome of a check; empty where the answer has none.
-fn outcome(json: &str, name: &str) -> String {
-    let answer: Value = serde_json::from_str(json).unwrap_or_else(|error| panic!("{error}: {json}"));
-    let found = answer["checks"].as_array().unwrap().iter().find(|check| check["name"] == name).cloned();
-    found.map(|check| check["outcome"].as_str().unwrap().to_owned()).unwrap_or_default()
+#[test]
+fn a_server_that_is_down_from_the_start_ends_the_run() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.down(true);
+    let run = fixture.verify(&["--format", "json"]);
+    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(find_check(&run, "applied").outcome, "cannot-tell", "{run:?}");
 }
 
 #[test]
-fn a_server_that_never_answered_ends_the_run_at_once() {
-    let scene = Scene::applied();
-    scene.api.down(true);
-    let run = scene.verify(&["--format", "json"]);
-    assert_eq!((run.code, outcome(&run.stdout, "applied").as_str()), (4, "cannot-tell"), "{run:?}");
-}
+fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
+    let fixture = IncidentFixture::applied();
+    let hanging_server = Server::always(Response::Stall);
+    fixture.repo.write("../silent", &kubeconfig_for(hanging_server.port, "{}"));
 
-#[test]
-fn a_server_that_takes_connections_and_says_nothing_holds_the_run_no_longer_than_one_look() {
-    let scene = Scene::applied();
-    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
-    let port = silent.local_addr().unwrap().port();
-    let kubeconfig = scene.api.kubeconfig().replace(&scene.api.port.to_string(), &port.to_string());
-    std::fs::write(scene.world.top().join("silent"), kubeconfig).unwrap();
     let started = Instant::now();
-    let words = ["verify", "--kubeconfig", "../silent", "--timeout", "1", "--format", "json"];
-    let run = scene.world.leeward_with(&words, &[("LEEWARD_NOW", NOW)]);
-    assert_eq!((run.code, outcome(&run.stdout, "applied").as_str()), (4, "cannot-tell"), "{run:?}");
-    // A look takes ten seconds at most; one that nobody cuts short takes a minute.
+    let args = ["verify", "--kubeconfig", "../silent", "--timeout", "1", "--format", "json"];
+    let run = fixture.repo.leeward(&args);
+    assert_eq!(run.code, 4, "{run:?}");
+    assert_eq!(find_check(&run, "applied").outcome, "cannot-tell", "{run:?}");
+
+    // With this timeout a poll gets at most ten seconds. Without the limit, it would take a minute.
     assert!(started.elapsed() < Duration::from_secs(35), "{:?}", started.elapsed());
 }
 
 #[test]
-fn a_server_that_is_away_for_a_while_is_asked_again() {
-    let scene = Scene::applied();
-    scene.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
-    let mut lists = 0;
-    scene.api.play(move |line, objects| {
-        lists += usize::from(line.ends_with("/perconaxtradbclusterbackups"));
-        // In the second look the collector's Deployment answers nothing that an API server says.
+fn polling_continues_after_a_transient_error() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    let mut list_count = 0;
+    fixture.api.play(move |line, objects| {
+        list_count += usize::from(line.ends_with("/perconaxtradbclusterbackups"));
+
+        // In the second poll, the response for the collector's Deployment is not a Kubernetes object.
         let path = "/apis/apps/v1/namespaces/pxc-a/deployments/cluster1-pitr";
-        if lists == 2 {
-            objects.insert(path.to_owned(), json!("nobody is here"));
-        } else if lists > 2 {
+        if list_count == 2 {
+            objects.insert(path.to_owned(), json!("not an object"));
+        } else if list_count > 2 {
             objects.remove(path);
             objects.get_mut(CLUSTER).unwrap()["status"]["state"] = "ready".into();
         }
     });
-    let run = scene.verify(&["--format", "json"]);
-    assert_eq!(outcome(&run.stdout, "observed"), "passed", "{run:?}");
-    assert_eq!(outcome(&run.stdout, "collector"), "passed", "{run:?}");
+    let run = fixture.verify(&["--format", "json"]);
+    assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
+    assert_eq!(find_check(&run, "collector").outcome, "passed", "{run:?}");
 }
 
 #[test]
-fn the_time_that_is_over_says_what_is_still_missing() {
-    let scene = Scene::applied();
-    scene.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
-    let run = scene.verify(&["--timeout", "2"]);
-    // On a machine that is busy the time may be over with the first look.
-    let told = "observed: the cluster is initializing, observedGeneration 2 = generation\n";
-    assert!(run.stderr.is_empty() || run.stderr == told, "{}", run.stderr);
+fn a_timeout_reports_the_check_that_is_still_waiting() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    let run = fixture.verify(&["--timeout", "2"]);
+
+    // On a busy machine, the first poll may use up the timeout, and then no progress is printed.
+    let progress = "observed: the cluster is initializing, observedGeneration 2 = generation\n";
+    assert!(run.stderr.is_empty() || run.stderr == progress, "{}", run.stderr);
     assert!(run.stdout.contains("\nwaiting      observed   the cluster is initializing"), "{}", run.stdout);
     assert_eq!(run.code, 1);
 }
 
 #[test]
-fn what_changes_while_it_is_followed_is_seen() {
-    let scene = Scene::proposed();
-    let merge = scene.merge();
-    let source = crate::support::merged_incident::source(&merge);
-    let kustomization = crate::support::merged_incident::kustomization(&merge);
-    let cluster = live(&scene.world, "main");
-    let mut looks = 0;
-    scene.api.play(move |line, objects| {
-        if line == format!("GET {KUSTOMIZATION}") {
-            looks += 1;
-            if looks == 2 {
-                objects.insert(SOURCE.to_owned(), source.clone());
-            } else if looks == 3 {
-                objects.insert(KUSTOMIZATION.to_owned(), kustomization.clone());
+fn changes_between_polls_are_picked_up() {
+    let fixture = IncidentFixture::proposed();
+    let merge = fixture.merge();
+    let source = source(&merge);
+    let kustomization = kustomization(&merge);
+    let cluster = live(&fixture.repo, "main");
+    let mut poll_count = 0;
+    fixture.api.play(move |line, objects| {
+        if line == format!("GET {KUSTOMIZATION_PATH}") {
+            poll_count += 1;
+            if poll_count == 2 {
+                objects.insert(SOURCE_PATH.to_owned(), source.clone());
+            } else if poll_count == 3 {
+                objects.insert(KUSTOMIZATION_PATH.to_owned(), kustomization.clone());
                 objects.insert(CLUSTER.to_owned(), cluster.clone());
             }
         }
     });
-    let run = scene.verify(&["--format", "json"]);
+    let run = fixture.verify(&["--format", "json"]);
     let lines: Vec<&str> = run.stderr.lines().map(|line| line.split(':').next().unwrap()).collect();
-    assert_eq!((outcome(&run.stdout, "observed").as_str(), lines), ("passed", vec!["applied", "applied"]), "{run:?}");
+    assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
+    assert_eq!(lines, vec!["applied", "applied"], "{run:?}");
 }
 
 #[test]
-fn a_base_that_takes_the_change_back_meanwhile_ends_the_run() {
-    let scene = Scene::applied();
-    scene.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
-    let repo = scene.world.repo();
+fn a_revert_during_the_run_fails_it() {
+    let fixture = IncidentFixture::applied();
+    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    let repo_path = fixture.repo.repo();
     let mut reverted = false;
-    scene.api.play(move |line, _| {
+    fixture.api.play(move |line, _| {
         if !reverted && line.ends_with("/perconaxtradbclusterbackups") {
             reverted = true;
-            let mut git = std::process::Command::new("git");
-            git.current_dir(&repo).args(["-c", "user.name=Pat", "-c", "user.email=pat@example.org"]);
-            let output = git.args(["revert", "--no-edit", "-m", "1", "HEAD"]).output().unwrap();
-            assert!(output.status.success(), "{output:?}");
+            git::run(&repo_path, &["revert", "--no-edit", "-m", "1", "HEAD"]);
         }
     });
-    let run = scene.verify(&["--format", "json"]);
-    assert_eq!((run.code, outcome(&run.stdout, "merged").as_str()), (1, "failed"), "{run:?}");
-    let again = scene.verify(&["--format", "json", "--incident", "minio-a-1122"]);
-    assert_eq!((again.code, outcome(&again.stdout, "merged").as_str()), (1, "failed"), "{again:?}");
+    let run = fixture.verify(&["--format", "json"]);
+    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(find_check(&run, "merged").outcome, "failed", "{run:?}");
+
+    let again = fixture.verify(&["--format", "json", "--incident", "minio-a-1122"]);
+    assert_eq!(again.code, 1, "{again:?}");
+    assert_eq!(find_check(&again, "merged").outcome, "failed", "{again:?}");
 }
 
 #[test]
-fn a_run_that_was_ended_leaves_one_backup_that_the_next_one_follows() {
-    let scene = Scene::applied();
-    // The connection breaks on the way back: nobody knows whether the backup was made.
-    let ended = scene.verify(&["--test-backup", "--timeout", "0"]);
-    assert_eq!(ended.code, 1);
-    scene.api.change(BACKUP, |backup| backup["status"] = json!({"state": "Starting"}));
-    let run = scene.verify(&["--test-backup", "--timeout", "0", "--format", "json"]);
-    assert_eq!(outcome(&run.stdout, "backup"), "waiting");
-    assert_eq!(scene.api.writes().len(), 1);
-    let answer: Value = serde_json::from_str(&run.stdout).unwrap();
+fn the_next_run_follows_the_backup_of_a_run_that_timed_out() {
+    let fixture = IncidentFixture::applied();
+    let interrupted = fixture.verify(&["--test-backup", "--timeout", "0"]);
+    assert_eq!(interrupted.code, 1);
+
+    fixture.api.change(TEST_BACKUP_PATH, |backup| backup["status"] = json!({"state": "Starting"}));
+    let run = fixture.verify_once(&["--test-backup"]);
+    assert_eq!(find_check(&run, "backup").outcome, "waiting");
+    assert_eq!(fixture.api.writes().len(), 1);
+
+    let report = run.json();
     let next = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --backup leeward-minio-a-1122-1";
-    assert_eq!(answer["next"], next);
+    assert_eq!(report["next"], next);
 }
 
 #[test]
-fn a_backup_whose_making_nobody_heard_of_may_be_there_and_is_found() {
+fn a_lost_create_response_does_not_lead_to_a_second_backup() {
     let post = "POST /apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusterbackups";
-    let cut = || {
-        let scene = Scene::applied();
-        scene.api.drop_next_response(post);
-        scene
+    let fixture_that_loses_the_response = || {
+        let fixture = IncidentFixture::applied();
+        fixture.api.drop_next_response(post);
+        fixture
     };
-    let ended = cut();
-    let run = ended.verify(&["--test-backup", "--timeout", "0", "--format", "json"]);
-    let answer: Value = serde_json::from_str(&run.stdout).unwrap();
-    let check = answer["checks"].as_array().unwrap().iter().find(|check| check["name"] == "backup").unwrap();
-    let fact = check["fact"].as_str().unwrap();
-    assert!(fact.starts_with("`leeward-minio-a-1122-1` may have been created: "), "{fact}");
-    assert!(fact.ends_with("; another run finds it and does not create a second one"), "{fact}");
+    let interrupted = fixture_that_loses_the_response();
+    let run = interrupted.verify_once(&["--test-backup"]);
+    let check = find_check(&run, "backup");
+    let message = &check.message;
+    assert!(message.starts_with("`leeward-minio-a-1122-1` may have been created: "), "{message}");
+    assert!(message.ends_with("; another run finds it and does not create a second one"), "{message}");
+
     let next = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup";
-    assert_eq!((run.code, &check["hint"], &answer["next"]), (4, &json!("--test-backup"), &json!(next)));
-    // Who still has time looks again.
-    let followed = cut();
-    followed.api.play(|_, objects| {
-        if let Some(backup) = objects.get_mut(BACKUP) {
+    check.assert_hint("--test-backup").assert_exit_code(4);
+    assert_eq!(check.next_command, next);
+
+    // A run with time left finds the Backup in its next poll.
+    let patient = fixture_that_loses_the_response();
+    patient.api.play(|_, objects| {
+        if let Some(backup) = objects.get_mut(TEST_BACKUP_PATH) {
             backup["status"] = json!({"state": "Running"});
         }
     });
-    let run = followed.verify(&["--test-backup", "--timeout", "8", "--format", "json"]);
-    assert_eq!((run.code, outcome(&run.stdout, "backup").as_str()), (1, "waiting"), "{run:?}");
-    assert_eq!(followed.api.writes(), [post]);
+    let run = patient.verify(&["--test-backup", "--timeout", "8", "--format", "json"]);
+    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(find_check(&run, "backup").outcome, "waiting", "{run:?}");
+    assert_eq!(patient.api.writes(), [post]);
 }
 
 #[test]
-fn who_may_not_watch_looks_again_all_the_same() {
-    let scene = Scene::applied();
+fn polling_works_without_permission_to_watch() {
+    let fixture = IncidentFixture::applied();
     for resource in ["perconaxtradbclusters", "kustomizations", "deployments"] {
-        scene.api.deny("watch", resource);
+        fixture.api.deny("watch", resource);
     }
-    scene.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
-    let mut looks = 0;
-    scene.api.play(move |line, objects| {
-        looks += usize::from(line == format!("GET {KUSTOMIZATION}"));
-        if looks == 2 {
+    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    let mut poll_count = 0;
+    fixture.api.play(move |line, objects| {
+        poll_count += usize::from(line == format!("GET {KUSTOMIZATION_PATH}"));
+        if poll_count == 2 {
             objects.get_mut(CLUSTER).unwrap()["status"]["state"] = "ready".into();
         }
     });
-    let run = scene.verify(&["--format", "json"]);
-    assert_eq!(outcome(&run.stdout, "observed"), "passed", "{run:?}");
+    let run = fixture.verify(&["--format", "json"]);
+    assert_eq!(find_check(&run, "observed").outcome, "passed", "{run:?}");
 }

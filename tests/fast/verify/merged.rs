@@ -1,28 +1,39 @@
-//! The first check: what Git says, whatever way the change came in, and however it went.
+//! The `merged` check asks whether the base branch contains the change. It must handle merges, squashes, rebases,
+//! reverts and manual edits.
 
-use crate::support::merged_incident::{BRANCH, Scene};
+use crate::support::merged_incident::{IncidentFixture, PROTECT_BRANCH};
 
-/// Runs one look and returns the exit code, the first check of the answer with commits by their names, and its hint.
-fn first(scene: &Scene) -> (i32, String, String) {
-    let run = scene.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
+/// The `merged` check as the text report shows it.
+#[derive(Debug, PartialEq)]
+struct PrintedCheck {
+    exit_code: i32,
+    /// The outcome, name and message, with wrapped lines joined.
+    line: String,
+    hint: String,
+}
+
+fn merged_check(fixture: &IncidentFixture) -> PrintedCheck {
+    let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
     assert_eq!(run.stderr, "");
+
     let mut lines = run.stdout.lines().skip(1);
-    let mut fact = lines.next().unwrap_or_default().to_owned();
+    let mut message = lines.next().unwrap_or_default().to_owned();
     let mut hint = String::new();
     for line in lines.take_while(|line| line.starts_with("                        ")) {
         match line.trim().strip_prefix("hint: ") {
             Some(text) => text.clone_into(&mut hint),
-            None => fact = format!("{fact} {}", line.trim()),
+            None => message = format!("{message} {}", line.trim()),
         }
     }
-    (run.code, fact, hint)
+    PrintedCheck { exit_code: run.code, line: message, hint }
 }
 
 #[test]
-fn says_check_by_check_how_far_the_change_is() {
-    let scene = Scene::applied();
-    let run = scene.verify(&["--timeout", "0"]);
-    let want = "\
+fn the_detailed_report_lists_every_check() {
+    let mut fixture = IncidentFixture::applied();
+    fixture.repo.enable_details();
+    let run = fixture.verify(&["--timeout", "0"]);
+    let expected = "\
 5 of 7 checks passed, 2 cannot tell
 passed       merged     OURS is in main (merge MERGE)
 passed       applied    Flux `Kustomization flux-system/pxc-a` applied main@sha1:MERGE at 10:14:07
@@ -37,16 +48,16 @@ cannot tell  backup     no backup was made on `minio-b-daily`, `minio-b-weekly` 
                         hint: --test-backup
 Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup
 ";
-    assert_eq!((run.code, scene.named(&run.stdout).as_str(), run.stderr.as_str()), (4, want, ""));
-    assert_eq!(scene.api.writes(), [""; 0]);
+    assert_eq!((run.code, fixture.mask_commit_ids(&run.stdout).as_str(), run.stderr.as_str()), (4, expected, ""));
+    assert_eq!(fixture.api.writes(), [""; 0]);
 }
 
 #[test]
-fn what_is_not_merged_is_not_looked_for_in_the_cluster() {
-    let scene = Scene::proposed();
-    let run = scene.verify(&[]);
-    let ours = scene.world.git(&["rev-parse", "--short=7", BRANCH]);
-    let want = format!(
+fn an_unmerged_change_causes_no_api_request() {
+    let fixture = IncidentFixture::proposed();
+    let run = fixture.verify(&[]);
+    let ours = fixture.repo.git(&["rev-parse", "--short=7", PROTECT_BRANCH]);
+    let expected = format!(
         "\
 0 of 1 check passed, 1 waiting
 waiting      merged     {ours} of `leeward/minio-a-1122/protect` is not in main, as of the last
@@ -55,141 +66,153 @@ waiting      merged     {ours} of `leeward/minio-a-1122/protect` is not in main,
 Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --fetch
 "
     );
-    assert_eq!((run.code, run.stdout, run.stderr.as_str()), (1, want, ""));
-    assert!(!scene.api.was_asked("GET"));
+    assert_eq!((run.code, run.stdout, run.stderr.as_str()), (1, expected, ""));
+    assert!(!fixture.api.was_asked("GET"));
 }
 
 #[test]
 fn a_squashed_or_rebased_change_counts_like_a_merged_one() {
-    let squashed = Scene::proposed();
-    squashed.world.git(&["merge", "-q", "--squash", BRANCH]);
-    squashed.world.git(&["commit", "-q", "-m", "Failover (#7)"]);
-    let id = squashed.world.git(&["rev-parse", "--short=7", "main"]);
-    squashed.world.git(&["branch", "-q", "-D", BRANCH]);
-    let (_, fact, _) = first(&squashed);
-    assert_eq!(fact, format!("passed       merged     it is in main since {id}"));
+    let mut squashed = IncidentFixture::proposed();
+    squashed.repo.enable_details();
+    squashed.repo.git(&["merge", "-q", "--squash", PROTECT_BRANCH]);
+    squashed.repo.git(&["commit", "-q", "-m", "Failover (#7)"]);
+    let id = squashed.repo.git(&["rev-parse", "--short=7", "main"]);
+    squashed.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
+    assert_eq!(merged_check(&squashed).line, format!("passed       merged     it is in main since {id}"));
 
-    let rebased = Scene::proposed();
-    rebased.world.write("docs/other.md", "x\n");
-    rebased.world.commit("another commit");
-    rebased.world.git(&["cherry-pick", BRANCH]);
-    let id = rebased.world.git(&["rev-parse", "--short=7", "main"]);
-    rebased.world.write("docs/other.md", "y\n");
-    rebased.world.commit("and another");
-    let (_, fact, _) = first(&rebased);
-    assert_eq!(fact, format!("passed       merged     it is in main since {id}"));
+    let mut rebased = IncidentFixture::proposed();
+    rebased.repo.enable_details();
+    rebased.repo.write("docs/other.md", "x\n");
+    rebased.repo.commit("another commit");
+    rebased.repo.git(&["cherry-pick", PROTECT_BRANCH]);
+    let id = rebased.repo.git(&["rev-parse", "--short=7", "main"]);
+    rebased.repo.write("docs/other.md", "y\n");
+    rebased.repo.commit("and another");
+    assert_eq!(merged_check(&rebased).line, format!("passed       merged     it is in main since {id}"));
 }
 
 #[test]
-fn a_change_that_somebody_took_back_failed_and_who_did_is_named() {
-    let scene = Scene::applied();
-    scene.world.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
-    let id = scene.world.git(&["rev-parse", "--short=7", "main"]);
-    let want = format!("failed       merged     it was in main, but {id} `Revert \"Merge the failover\"` removed it");
-    assert_eq!(first(&scene), (1, want.clone(), format!("git show {id}")));
-    scene.world.git(&["branch", "-q", "-D", BRANCH]);
-    assert_eq!(first(&scene), (1, want, format!("git show {id}")), "the branch is gone as well");
+fn a_reverted_change_fails_and_names_the_revert() {
+    let fixture = IncidentFixture::applied();
+    fixture.repo.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
+    let id = fixture.repo.git(&["rev-parse", "--short=7", "main"]);
+    let line = format!("failed       merged     it was in main, but {id} `Revert \"Merge the failover\"` removed it");
+    let expected = PrintedCheck { exit_code: 1, line, hint: format!("git show {id}") };
+    assert_eq!(merged_check(&fixture), expected);
+
+    fixture.repo.git(&["branch", "-q", "-D", PROTECT_BRANCH]);
+    assert_eq!(merged_check(&fixture), expected, "the check does not need the branch");
 }
 
 #[test]
-fn what_was_taken_out_is_named_where_nothing_else_is_open() {
-    let scene = Scene::applied();
-    scene.world.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
-    let run = scene.verify(&["--timeout", "0"]);
-    let want = "error: no incident is in the base or on a branch of leeward; these were merged and removed again: `minio-a-1122`\nhint: --incident minio-a-1122\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", want));
+fn a_reverted_incident_is_suggested_if_none_is_open() {
+    let fixture = IncidentFixture::applied();
+    fixture.repo.git(&["revert", "--no-edit", "-m", "1", "HEAD"]);
+    let run = fixture.verify(&["--timeout", "0"]);
+    let expected = "error: no incident is in the base or on a branch of leeward; these were merged and removed again: `minio-a-1122`\nhint: --incident minio-a-1122\n";
+    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
 }
 
 #[test]
-fn an_incident_whose_file_cannot_be_read_is_not_taken_out() {
-    let scene = Scene::applied();
+fn an_empty_incident_file_is_an_error_and_not_a_revert() {
+    let fixture = IncidentFixture::applied();
     let file = "clusters/prod-a/pxc/recovery/minio-a-1122/incident.yaml";
-    scene.world.write(file, "");
-    scene.world.commit("emptied");
-    let want = format!(
+    fixture.repo.write(file, "");
+    fixture.repo.commit("emptied");
+    let expected = format!(
         "error: `{file}` cannot be read: it is missing or empty, but its overlay is still there\nhint: git log -p -- {file}\n"
     );
-    for more in [&["--timeout", "0"][..], &["--timeout", "0", "--incident", "minio-a-1122"]] {
-        let run = scene.verify(more);
-        assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", want.as_str()), "{more:?}");
+    for flags in [&["--timeout", "0"][..], &["--timeout", "0", "--incident", "minio-a-1122"]] {
+        let run = fixture.verify(flags);
+        assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected.as_str()), "{flags:?}");
     }
 }
 
 #[test]
-fn of_an_incident_and_the_one_that_moved_on_from_it_the_later_is_followed() {
-    let scene = Scene::applied();
-    let second = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
-    let run = scene.world.leeward_with(&second, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
+fn the_incident_that_supersedes_another_is_verified() {
+    let fixture = IncidentFixture::applied();
+    let second_failover = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
+    let run = fixture.repo.leeward_with(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
     assert_eq!(run.code, 0, "{run:?}");
-    scene.world.git(&["merge", "-q", "--ff-only", "leeward/minio-b-daily-1123/protect"]);
-    let run = scene.verify(&["--timeout", "0", "--format", "json"]);
+
+    fixture.repo.git(&["merge", "-q", "--ff-only", "leeward/minio-b-daily-1123/protect"]);
+    let run = fixture.verify_once(&[]);
     assert!(run.stdout.contains("\"incident\": \"minio-b-daily-1123\""), "{run:?}");
-    let run = scene.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
-    let want = "error: incident `minio-a-1122` is superseded: `minio-b-daily-1123` moved the backups again\nhint: --incident minio-b-daily-1123\n";
-    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", want));
+
+    let run = fixture.verify(&["--timeout", "0", "--incident", "minio-a-1122"]);
+    let expected = "error: incident `minio-a-1122` is superseded: `minio-b-daily-1123` moved the backups again\nhint: --incident minio-b-daily-1123\n";
+    assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (3, "", expected));
 }
 
 #[test]
-fn the_end_of_a_shallow_clone_is_no_answer() {
-    let scene = Scene::applied();
+fn a_shallow_clone_does_not_guess_the_merge_commit() {
+    let mut fixture = IncidentFixture::applied();
+    fixture.repo.enable_details();
     for number in 0..3 {
-        scene.world.write("docs/later.md", &format!("{number}\n"));
-        scene.world.commit("later");
+        fixture.repo.write("docs/later.md", &format!("{number}\n"));
+        fixture.repo.commit("later");
     }
-    let url = format!("file://{}", scene.world.repo().display());
-    let shallow = scene.world.top().join("shallow");
-    scene.world.git(&["clone", "-q", "--depth", "2", &url, &shallow.display().to_string()]);
-    let run = scene.verify(&["--timeout", "0", "--repo", "../shallow"]);
-    let first = run.stdout.lines().nth(1).unwrap_or_default();
-    let want = "passed       merged     it is in origin/main; this clone does not have the commit that merged it";
-    assert_eq!(first, want, "{run:?}");
-    scene.world.git(&["revert", "--no-edit", "-m", "1", "HEAD~3"]);
-    scene.world.write("docs/later.md", "end\n");
-    scene.world.commit("later");
-    scene.world.git(&["-C", &shallow.display().to_string(), "fetch", "-q", "--depth", "1"]);
-    let run = scene.verify(&["--timeout", "0", "--repo", "../shallow", "--incident", "minio-a-1122"]);
-    assert_eq!(run.code, 3, "nothing of it is in this clone: {run:?}");
+    let url = format!("file://{}", fixture.repo.repo().display());
+    let shallow = fixture.repo.top().join("shallow");
+    fixture.repo.git(&["clone", "-q", "--depth", "2", &url, &shallow.display().to_string()]);
+    let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow"]);
+    let first_check = run.stdout.lines().nth(1).unwrap_or_default();
+    let expected = "passed       merged     it is in origin/main; this clone does not have the commit that merged it";
+    assert_eq!(first_check, expected, "{run:?}");
+
+    fixture.repo.git(&["revert", "--no-edit", "-m", "1", "HEAD~3"]);
+    fixture.repo.write("docs/later.md", "end\n");
+    fixture.repo.commit("later");
+    fixture.repo.git(&["-C", &shallow.display().to_string(), "fetch", "-q", "--depth", "1"]);
+    let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow", "--incident", "minio-a-1122"]);
+    assert_eq!(run.code, 3, "the clone has no trace of the incident: {run:?}");
 }
 
 #[test]
-fn files_that_nothing_includes_are_no_change() {
-    let scene = Scene::applied();
+fn an_overlay_that_the_kustomization_no_longer_includes_fails() {
+    let fixture = IncidentFixture::applied();
     let path = "clusters/prod-a/pxc/kustomization.yaml";
-    let text = scene.world.read(path);
-    let without: Vec<&str> =
+    let text = fixture.repo.read(path);
+    let kept_lines: Vec<&str> =
         text.lines().filter(|line| !line.contains("components") && !line.contains("recovery/")).collect();
-    scene.world.write(path, &(without.join("\n") + "\n"));
-    scene.world.commit("tidy up");
-    let want = "failed       merged     its files are in main, but `clusters/prod-a/pxc/kustomization.yaml` no longer includes them";
-    let again = "leeward propose --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1";
-    assert_eq!(first(&scene), (1, want.to_owned(), again.to_owned()));
-    let words: Vec<&str> = again.split(' ').skip(1).collect();
-    let run = scene.world.leeward(&words);
-    assert_eq!(run.code, 0, "what is hinted at works: {run:?}");
+    fixture.repo.write(path, &(kept_lines.join("\n") + "\n"));
+    fixture.repo.commit("tidy up");
+    let expected = "failed       merged     its files are in main, but `clusters/prod-a/pxc/kustomization.yaml` no longer includes them";
+    let hint = "leeward propose --incident minio-a-1122 --cluster clusters/prod-a/pxc:pxc-a/cluster1";
+    assert_eq!(merged_check(&fixture), PrintedCheck { exit_code: 1, line: expected.to_owned(), hint: hint.to_owned() });
+
+    let args: Vec<&str> = hint.split(' ').skip(1).collect();
+    let run = fixture.repo.leeward(&args);
+    assert_eq!(run.code, 0, "the suggested command works: {run:?}");
 }
 
 #[test]
-fn commits_on_top_that_leave_it_alone_change_nothing() {
-    let scene = Scene::applied();
-    scene.world.write("docs/later.md", "x\n");
-    let later = scene.world.commit("later");
-    scene.apply(&later);
-    let run = scene.verify(&["--timeout", "0"]);
+fn unrelated_later_commits_do_not_affect_the_checks() {
+    let mut fixture = IncidentFixture::applied();
+    fixture.repo.enable_details();
+    fixture.repo.write("docs/later.md", "x\n");
+    let later = fixture.repo.commit("later");
+    fixture.apply(&later);
+    let run = fixture.verify(&["--timeout", "0"]);
     let lines: Vec<&str> = run.stdout.lines().skip(1).take(3).map(|line| &line[..20]).collect();
     assert_eq!(lines, ["passed       merged ", "passed       applied", "passed       intende"]);
 }
 
 #[test]
-fn a_change_that_was_cut_down_by_hand_is_not_there_although_its_record_is() {
-    let scene = Scene::applied();
+fn a_patch_that_was_partly_removed_by_hand_fails() {
+    let fixture = IncidentFixture::applied();
     let patch = "clusters/prod-a/pxc/recovery/minio-a-1122/backup-patch.yaml";
-    scene.world.write(patch, "- op: replace\n  path: /spec/backup/pitr/enabled\n  value: false\n");
-    let edit = scene.world.commit("point-in-time recovery off is enough");
-    scene.apply(&edit);
-    let run = scene.verify(&["--timeout", "0", "--format", "json"]);
-    let answer: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
-    let want = serde_json::json!([{"name": "merged", "outcome": "failed",
+    fixture.repo.write(patch, "- op: replace\n  path: /spec/backup/pitr/enabled\n  value: false\n");
+    let edit = fixture.repo.commit("point-in-time recovery off is enough");
+    fixture.apply(&edit);
+    let run = fixture.verify_once(&[]);
+    let report = run.json();
+    let expected = serde_json::json!([{
+        "name": "merged",
+        "outcome": "failed",
         "fact": "its files are in main, but the build has no schedule `daily-minio-a-1122`, to which `daily` was moved",
-        "hint": "git log -p -- clusters/prod-a/pxc/recovery/minio-a-1122"}]);
-    assert_eq!((run.code, &answer["checks"]), (1, &want), "{run:?}");
+        "hint": "git log -p -- clusters/prod-a/pxc/recovery/minio-a-1122",
+    }]);
+    assert_eq!(run.code, 1, "{run:?}");
+    assert_eq!(report["checks"], expected, "{run:?}");
 }

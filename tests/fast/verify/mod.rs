@@ -1,17 +1,20 @@
-//! `verify` as a whole process on a repository and an API server that plays the controller, the operator and what goes
-//! wrong. What the real ones do is in `tests/real`.
+//! Tests of `leeward verify`, which checks that a proposed recovery was merged, was applied and produces backups.
+//!
+//! The tests simulate Flux, Argo CD and the operator on a fake API server. `tests/real` uses the real programs.
 
 mod applied;
-mod backup;
-pub(crate) mod bytes;
-mod clocks;
+mod backup_files;
+mod backup_validity;
+mod collector;
 mod faults;
-mod fetched;
-mod kept;
+mod fetch;
+mod helpers;
+mod invalid_input;
 mod lock;
 mod merged;
-pub(crate) mod operator;
-mod refusal;
-mod resumed;
-mod rights;
-mod saved;
+mod operator;
+mod output_files;
+mod rbac;
+mod reconcile;
+mod saved_verdict;
+mod test_backup;

@@ -1,23 +1,14 @@
-//! What the operator and its surroundings say: state, restores, Secrets, the collector.
+//! The checks of the live cluster after a failover: `observed` (the operator's status), `secret` and `collector`.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use crate::support::merged_incident::{CLUSTER, Scene};
-
-/// Returns outcome, fact and hint of a check, and the exit code.
-pub(crate) fn check(scene: &Scene, name: &str, more: &[&str]) -> (i32, String, String) {
-    let run = scene.verify(&[&["--timeout", "0", "--format", "json"], more].concat());
-    let answer: Value = serde_json::from_str(&run.stdout).unwrap_or_else(|error| panic!("{error}: {run:?}"));
-    let found = answer["checks"].as_array().unwrap().iter().find(|check| check["name"] == name).cloned();
-    let found = found.unwrap_or_else(|| panic!("no check `{name}`: {answer:#}"));
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    (run.code, format!("{}: {}", text(&found["outcome"]), text(&found["fact"])), text(&found["hint"]))
-}
+use crate::support::kube_api::path_of;
+use crate::support::merged_incident::{CLUSTER, IncidentFixture};
 
 #[test]
-fn a_loop_that_fails_is_not_observed_whatever_its_state_was() {
-    let scene = Scene::applied();
-    for (status, want) in [
+fn observed_needs_a_ready_cluster_at_the_current_generation() {
+    let fixture = IncidentFixture::applied();
+    for (status, expected) in [
         (
             json!({"state": "ready", "observedGeneration": 1}),
             "waiting: the cluster is ready, observedGeneration 1, generation 2",
@@ -28,91 +19,117 @@ fn a_loop_that_fails_is_not_observed_whatever_its_state_was() {
         ),
         (json!({}), "waiting: the cluster is without a state, observedGeneration 0, generation 2"),
         (
-            json!({"state": "error", "observedGeneration": 1, "message": ["Error: validate cr: storage x doesn't exist"]}),
+            json!({
+                "state": "error",
+                "observedGeneration": 1,
+                "message": ["Error: validate cr: storage x doesn't exist"],
+            }),
             "waiting: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: storage x doesn't exist",
         ),
         (
-            json!({"state": "error", "observedGeneration": 1, "message": ["Error: validate cr: x"],
-                "conditions": [{"type": "error", "status": "True", "lastTransitionTime": "2026-11-22T10:14:09Z"}]}),
+            json!({
+                "state": "error",
+                "observedGeneration": 1,
+                "message": ["Error: validate cr: x"],
+                "conditions": [{
+                    "type": "error",
+                    "status": "True",
+                    "lastTransitionTime": "2026-11-22T10:14:09Z",
+                }],
+            }),
             "failed: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: x",
         ),
         (
-            json!({"state": "error", "observedGeneration": 1, "message": ["Error: validate cr: x"],
-                "conditions": [{"type": "error", "status": "True", "lastTransitionTime": "2026-11-21T10:00:00Z"}]}),
+            json!({
+                "state": "error",
+                "observedGeneration": 1,
+                "message": ["Error: validate cr: x"],
+                "conditions": [{
+                    "type": "error",
+                    "status": "True",
+                    "lastTransitionTime": "2026-11-21T10:00:00Z",
+                }],
+            }),
             "waiting: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: x",
         ),
     ] {
-        scene.api.change(CLUSTER, |object| object["status"] = status);
-        assert_eq!(
-            check(&scene, "observed", &[]),
-            (
-                1,
-                want.to_owned(),
-                if want.starts_with("failed") {
-                    "kubectl describe pxc cluster1 -n pxc-a".to_owned()
-                } else {
-                    String::new()
-                }
-            )
-        );
+        fixture.api.change(CLUSTER, |object| object["status"] = status);
+
+        let hint = if expected.starts_with("failed") { "kubectl describe pxc cluster1 -n pxc-a" } else { "" };
+        fixture.check("observed", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
     }
 }
 
 #[test]
-fn a_pause_and_a_restore_keep_backups_away() {
-    let scene = Scene::applied();
-    let restore = json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterRestore",
-        "metadata": {"name": "r1", "namespace": "pxc-a"}, "spec": {"pxcCluster": "cluster1"}, "status": {"state": "Restoring"}});
-    scene.api.put(restore.clone());
-    assert_eq!(check(&scene, "observed", &[]).1, "waiting: restore `r1` of the cluster is Restoring");
-    let over = json!({"state": "Succeeded"});
-    scene.api.put(Value::Object(
-        restore.as_object().unwrap().clone().into_iter().chain([("status".to_owned(), over)]).collect(),
-    ));
-    assert!(check(&scene, "observed", &[]).1.starts_with("passed: "));
-    scene.api.change(CLUSTER, |object| object["spec"]["pause"] = true.into());
-    let want = "failed: the cluster is paused (`spec.pause`), so no backup runs";
-    assert_eq!(check(&scene, "observed", &[]), (1, want.to_owned(), "`spec.pause` in Git".to_owned()));
-    let denied = Scene::applied();
+fn a_paused_cluster_or_a_running_restore_blocks_backups() {
+    let fixture = IncidentFixture::applied();
+    let restore = json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterRestore",
+        "metadata": {"name": "r1", "namespace": "pxc-a"},
+        "spec": {"pxcCluster": "cluster1"},
+        "status": {"state": "Restoring"},
+    });
+    fixture.api.put(restore.clone());
+    fixture.check("observed", &[]).assert_summary("waiting: restore `r1` of the cluster is Restoring");
+
+    fixture.api.change(&path_of(&restore), |restore| restore["status"]["state"] = "Succeeded".into());
+    assert_eq!(fixture.check("observed", &[]).outcome, "passed");
+
+    fixture.api.change(CLUSTER, |object| object["spec"]["pause"] = true.into());
+    let expected = "failed: the cluster is paused (`spec.pause`), so no backup runs";
+    fixture.check("observed", &[]).assert_summary(expected).assert_hint("`spec.pause` in Git").assert_exit_code(1);
+
+    let denied = IncidentFixture::applied();
     denied.api.deny("list", "perconaxtradbclusterrestores");
-    let want = "cannot-tell: whether a restore runs was not read: user `ci` may not `list` \
+    let expected = "cannot-tell: whether a restore runs was not read: user `ci` may not `list` \
                 `perconaxtradbclusterrestores.pxc.percona.com` in namespace `pxc-a`";
-    assert_eq!(check(&denied, "observed", &[]).1, want);
+    denied.check("observed", &[]).assert_summary(expected);
 }
 
 #[test]
-fn secrets_are_looked_at_as_far_as_asked_and_never_shown() {
-    let scene = Scene::applied();
-    assert!(!scene.api.was_asked("/secrets/"));
+fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
+    let mut fixture = IncidentFixture::applied();
+    fixture.repo.enable_details();
+    assert!(!fixture.api.was_asked("/secrets/"));
+
     let absent = "failed: Secret `pxc-a/minio-b-credentials` does not exist, so pods that need it do not start";
-    assert_eq!(check(&scene, "secret", &["--secrets", "metadata"]).1, absent);
-    let mut secret = json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "minio-b-credentials", "namespace": "pxc-a"},
-        "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l"}});
-    scene.api.put(secret.clone());
-    assert_eq!(check(&scene, "secret", &["--secrets", "metadata"]).1, "passed: `pxc-a/minio-b-credentials` is there");
-    let lacks = "failed: Secret `pxc-a/minio-b-credentials` lacks `AWS_SECRET_ACCESS_KEY`";
-    let (code, said, hint) = check(&scene, "secret", &["--secrets", "values"]);
-    let origin = "kubectl get externalsecret,sealedsecret,secret minio-b-credentials -n pxc-a";
-    assert_eq!((code, said.as_str(), hint.as_str()), (1, lacks, origin));
+    fixture.check("secret", &["--secrets", "metadata"]).assert_summary(absent);
+
+    let mut secret = json!({
+        "apiVersion": "v1",
+        "kind": "Secret",
+        "metadata": {"name": "minio-b-credentials", "namespace": "pxc-a"},
+        "data": {"AWS_ACCESS_KEY_ID": "c2VzYW1l"},
+    });
+    fixture.api.put(secret.clone());
+    fixture.check("secret", &["--secrets", "metadata"]).assert_summary("passed: `pxc-a/minio-b-credentials` is there");
+
+    let expected = "failed: Secret `pxc-a/minio-b-credentials` lacks `AWS_SECRET_ACCESS_KEY`";
+    let hint = "kubectl get externalsecret,sealedsecret,secret minio-b-credentials -n pxc-a";
+    fixture.check("secret", &["--secrets", "values"]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
+
     secret["data"]["AWS_SECRET_ACCESS_KEY"] = "c2VzYW1lLXR3bw==".into();
-    scene.api.put(secret);
-    let run = scene.verify(&["--timeout", "0", "--secrets", "values"]);
+    fixture.api.put(secret);
+    let run = fixture.verify(&["--timeout", "0", "--secrets", "values"]);
     assert!(run.stdout.contains("`pxc-a/minio-b-credentials` is there with every key"), "{}", run.stdout);
     assert!(!format!("{run:?}").contains("sesame") && !format!("{run:?}").contains("c2Vz"), "{run:?}");
-    scene.api.deny("get", "secrets");
-    let (code, said, hint) = check(&scene, "secret", &["--secrets", "metadata"]);
-    assert_eq!((code, hint.as_str()), (4, "grant verb `get` on `secrets` in namespace `pxc-a`"));
-    assert_eq!(
-        said,
-        "cannot-tell: Secret `pxc-a/minio-b-credentials` was not read: user `ci` may not `get` `secrets` in namespace `pxc-a`"
-    );
+
+    fixture.api.deny("get", "secrets");
+    let expected = "cannot-tell: Secret `pxc-a/minio-b-credentials` was not read: user `ci` may not `get` `secrets` in namespace `pxc-a`";
+    let hint = "grant verb `get` on `secrets` in namespace `pxc-a`";
+    fixture.check("secret", &["--secrets", "metadata"]).assert_summary(expected).assert_hint(hint).assert_exit_code(4);
 }
 
 #[test]
-fn the_collector_has_to_go_with_the_change() {
-    let scene = Scene::applied();
-    let deployment = json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "cluster1-pitr", "namespace": "pxc-a"}});
-    scene.api.put(deployment);
-    let want = "waiting: `cluster1-pitr` still runs, although Git turns it off";
-    assert_eq!(check(&scene, "collector", &[]), (1, want.to_owned(), String::new()));
+fn a_collector_that_git_turns_off_must_disappear() {
+    let fixture = IncidentFixture::applied();
+    let deployment = json!({
+        "apiVersion": "apps/v1",
+        "kind": "Deployment",
+        "metadata": {"name": "cluster1-pitr", "namespace": "pxc-a"},
+    });
+    fixture.api.put(deployment);
+    let expected = "waiting: `cluster1-pitr` still runs, although Git turns it off";
+    fixture.check("collector", &[]).assert_summary(expected).assert_hint("").assert_exit_code(1);
 }

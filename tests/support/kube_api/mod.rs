@@ -16,9 +16,7 @@ use tempfile::TempDir;
 
 use self::store::ObjectStore;
 use crate::support::http::{Request, Response, Server};
-use crate::support::repo::World;
-
-pub(crate) type Api = FakeKubeApi; // MOVED
+use crate::support::repo::TestRepo;
 
 /// Kubernetes objects by their API path.
 pub(crate) type Objects = BTreeMap<String, Value>;
@@ -126,6 +124,11 @@ impl FakeKubeApi {
 
     fn state(&self) -> MutexGuard<'_, ServerState> {
         self.state.lock().unwrap()
+    }
+
+    /// Returns whether any route stalls or sends its response slowly.
+    pub(crate) fn has_slow_route(&self) -> bool {
+        self.state().routes.iter().any(|(_, response)| matches!(response, Response::Stall | Response::Streamed { .. }))
     }
 
     /// Overrides the response to the next request for this path and query.
@@ -244,7 +247,7 @@ pub(crate) fn kubeconfig_for(port: u16, user: &str) -> String {
 
 /// Starts a server with a fixed JSON body for each path. A `Status` body also sets the HTTP status, and other objects
 /// do not exist. Writes a kubeconfig with the context `prod-a` next to the repository, and returns its path.
-pub(crate) fn serve_json(repo: &World, bodies: impl IntoIterator<Item = (String, Value)>) -> PathBuf {
+pub(crate) fn serve_json(repo: &TestRepo, bodies: impl IntoIterator<Item = (String, Value)>) -> PathBuf {
     let mut routes = BTreeMap::from([responses::pxc_discovery_route()]);
     for (path, body) in bodies {
         let code = if body["kind"] == "Status" { body["code"].as_u64().unwrap() } else { 200 };
@@ -255,7 +258,10 @@ pub(crate) fn serve_json(repo: &World, bodies: impl IntoIterator<Item = (String,
     api.state().fallback = Fallback::ObjectNotFound;
 
     let kubeconfig = json!({
-        "apiVersion": "v1", "kind": "Config", "current-context": "prod-a", "users": [{"name": "u", "user": {}}],
+        "apiVersion": "v1",
+        "kind": "Config",
+        "current-context": "prod-a",
+        "users": [{"name": "u", "user": {}}],
         "clusters": [{"name": "c", "cluster": {"server": api.server.url()}}],
         "contexts": [{"name": "prod-a", "context": {"cluster": "c", "user": "u"}}],
     });
@@ -280,5 +286,10 @@ pub(crate) fn pxc_path(namespace: &str, resource: &str, name: &str) -> String {
 }
 
 pub(crate) fn backup_list(items: &[Value]) -> Value {
-    json!({"apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackupList", "metadata": {}, "items": items})
+    json!({
+        "apiVersion": "pxc.percona.com/v1",
+        "kind": "PerconaXtraDBClusterBackupList",
+        "metadata": {},
+        "items": items,
+    })
 }

@@ -12,8 +12,13 @@ pub(crate) fn failure(code: u16, reason: &str, message: &str) -> Response {
 
 pub(crate) fn failure_with_details(code: u16, reason: &str, message: &str, details: Value) -> Response {
     let mut body = json!({
-        "kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Failure",
-        "message": message, "reason": reason, "code": code,
+        "kind": "Status",
+        "apiVersion": "v1",
+        "metadata": {},
+        "status": "Failure",
+        "message": message,
+        "reason": reason,
+        "code": code,
     });
     body["details"] = details;
     Response::json(code, &body)
@@ -39,7 +44,12 @@ pub(crate) fn plain_text(code: u16, text: &str) -> Response {
 }
 
 pub(crate) fn object_list(api_version: &str, kind: &str, items: &[Value]) -> Response {
-    let list = json!({"kind": format!("{kind}List"), "apiVersion": api_version, "metadata": {}, "items": items});
+    let list = json!({
+        "kind": format!("{kind}List"),
+        "apiVersion": api_version,
+        "metadata": {},
+        "items": items,
+    });
     Response::json(200, &list)
 }
 
@@ -50,15 +60,23 @@ pub(crate) fn api_resource(name: &str, kind: &str) -> Value {
 
 /// Returns the discovery document of one API version.
 pub(crate) fn resource_list(api_version: &str, resources: &[Value]) -> Response {
-    let list =
-        json!({"kind": "APIResourceList", "apiVersion": "v1", "groupVersion": api_version, "resources": resources});
+    let list = json!({
+        "kind": "APIResourceList",
+        "apiVersion": "v1",
+        "groupVersion": api_version,
+        "resources": resources,
+    });
     Response::json(200, &list)
 }
 
 /// Returns the discovery document at `/apis`, for groups that all serve the same version.
 pub(crate) fn group_list(names: &[&str], version: &str) -> Response {
-    let group =
-        |name| json!({"name": name, "versions": [{"groupVersion": format!("{name}/{version}"), "version": version}]});
+    let group = |name| {
+        json!({
+            "name": name,
+            "versions": [{"groupVersion": format!("{name}/{version}"), "version": version}],
+        })
+    };
     let groups: Vec<Value> = names.iter().map(group).collect();
     Response::json(200, &json!({"kind": "APIGroupList", "apiVersion": "v1", "groups": groups}))
 }

@@ -1,0 +1,8 @@
+//! Tests of `diagnose` with a kubeconfig, which reads its evidence from the Kubernetes API.
+
+mod causes;
+mod health;
+mod helpers;
+mod partial_evidence;
+mod probes;
+mod saved_evidence;

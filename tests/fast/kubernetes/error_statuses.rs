@@ -1,0 +1,162 @@
+//! How the client maps HTTP error statuses to a reason, a message and a hint, and which of them it retries.
+
+use leeward::kubernetes::How;
+use leeward::model::live::{Reading, Reason, Trouble};
+use serde_json::json;
+
+use super::fixtures::{
+    PXC_PATH, THING_DISCOVERY_PATH, healthy_api, healthy_api_with, html_page, pxc_id, pxc_object, thing_id,
+    truncated_body, truncated_headers,
+};
+use crate::support::http::Response;
+use crate::support::kube_api::responses::{failure, failure_with_details};
+
+fn forbidden_message(user: &str) -> String {
+    format!(
+        "perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: User \"{user}\" cannot get resource \
+         \"perconaxtradbclusters\" in API group \"pxc.percona.com\" in the namespace \"pxc\""
+    )
+}
+
+#[test]
+#[expect(clippy::too_many_lines, reason = "a table of cases")]
+fn each_error_status_has_its_own_reason_and_hint() {
+    let details = || json!({"name": "c1", "group": "pxc.percona.com", "kind": "perconaxtradbclusters"});
+    let grant = "grant verb `get` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`";
+    let login = "log in again, then: kubectl auth whoami";
+    let impersonate = "users \"ops\" is forbidden: User \"dev\" cannot impersonate resource \"users\" in API group \"\" at the cluster scope";
+    for (code, reason, message, expected) in [
+        (
+            403,
+            "Forbidden",
+            forbidden_message("system:serviceaccount:ci:preview"),
+            Trouble::new(
+                Reason::Forbidden,
+                "service account `system:serviceaccount:ci:preview` may not `get` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
+            )
+            .hint(grant),
+        ),
+        (
+            403,
+            "Forbidden",
+            forbidden_message("dev@example.com"),
+            Trouble::new(
+                Reason::Forbidden,
+                "user `dev@example.com` may not `get` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
+            )
+            .hint(grant),
+        ),
+        (
+            403,
+            "Forbidden",
+            impersonate.to_owned(),
+            Trouble::new(Reason::Forbidden, "user `dev` may not `impersonate` `users` in the whole cluster")
+                .hint("grant verb `impersonate` on `users` in the whole cluster"),
+        ),
+        (
+            403,
+            "Forbidden",
+            "no opinion".to_owned(),
+            Trouble::new(
+                Reason::Forbidden,
+                "`get` of `perconaxtradbclusters.pxc.percona.com` in namespace `pxc` is forbidden: no opinion",
+            )
+            .hint(grant),
+        ),
+        (
+            403,
+            "Forbidden",
+            forbidden_message("system:anonymous"),
+            Trouble::new(Reason::Unauthorized, "the API server does not accept these credentials").hint(login),
+        ),
+        (
+            401,
+            "Unauthorized",
+            "Unauthorized".to_owned(),
+            Trouble::new(Reason::Unauthorized, "the token or certificate is missing, wrong or expired").hint(login),
+        ),
+        (
+            409,
+            "Conflict",
+            "try again".to_owned(),
+            Trouble::new(Reason::Conflict, "the object changed in the meantime, or already exists: try again"),
+        ),
+        (
+            422,
+            "Invalid",
+            "name is\n\u{1b}[31mbad".to_owned(),
+            Trouble::new(Reason::Rejected, "the API server rejects the object: name is [31mbad"),
+        ),
+        (
+            400,
+            "BadRequest",
+            "admission webhook \"w\" denied the request: no".to_owned(),
+            Trouble::new(Reason::Rejected, "a webhook rejects the object: admission webhook \"w\" denied the request: no"),
+        ),
+        (
+            500,
+            "InternalError",
+            "etcd is away".to_owned(),
+            Trouble::new(Reason::CannotTell, "the API server failed (500): etcd is away"),
+        ),
+        (
+            503,
+            "ServiceUnavailable",
+            "not yet".to_owned(),
+            Trouble::new(Reason::CannotTell, "the API server failed (503): not yet"),
+        ),
+        (
+            410,
+            "Gone",
+            "too old".to_owned(),
+            Trouble::new(Reason::CannotTell, "the API server failed (410): too old"),
+        ),
+    ] {
+        let api = healthy_api_with([(PXC_PATH, failure_with_details(code, reason, &message, details()))]);
+        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(expected.clone()), "{code} {message}");
+
+// The same status during discovery gives the same reason.
+        let api = healthy_api_with([(THING_DISCOVERY_PATH, failure(code, reason, &message))]);
+        let Reading::Unread(error) = api.read(&thing_id(), How::Whole) else { panic!("{code} {message}") };
+        assert_eq!(error.reason, expected.reason, "{code} {message}");
+    }
+}
+
+#[test]
+fn a_transient_error_is_retried() {
+    for (name, response) in [
+        ("429", Response::json(429, "{}")),
+        ("429 with Retry-After", Response::json(429, "{}").with_header("retry-after", "1")),
+        ("503", failure(503, "ServiceUnavailable", "not yet")),
+        ("502", html_page(502)),
+        ("cut in headers", truncated_headers()),
+        ("cut in body", truncated_body()),
+    ] {
+        let api = healthy_api();
+        api.respond_once(PXC_PATH, response);
+
+        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Found(pxc_object()), "{name}");
+
+        let expected = [format!("GET {PXC_PATH}"), format!("GET {PXC_PATH}")];
+        assert_eq!(api.sorted_requests(), expected, "{name}");
+    }
+}
+
+#[test]
+fn a_retry_after_beyond_the_deadline_is_not_waited_for() {
+    for seconds in [300, u64::MAX] {
+        let busy = Response::json(429, "{}").with_header("retry-after", &seconds.to_string());
+        let api = healthy_api_with([(PXC_PATH, busy)]);
+        let message = format!("the API server is throttling requests (429) and asks for {seconds} s");
+        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(Trouble::new(Reason::CannotTell, message)));
+        assert_eq!(api.sorted_requests().len(), 1);
+    }
+}
+
+#[test]
+fn a_throttled_request_is_tried_five_times() {
+    let api = healthy_api_with([(PXC_PATH, Response::new(429, ""))]);
+    let expected = Trouble::new(Reason::CannotTell, "the API server is throttling requests (429)");
+    assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(expected));
+    assert_eq!(api.sorted_requests().len(), 5);
+}

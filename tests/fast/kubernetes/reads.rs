@@ -1,0 +1,130 @@
+//! Reading objects by name. Each object costs one request and gets its own result.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use leeward::kubernetes::{Access, Cluster, How, Wanted};
+use leeward::model::live::{Absence, Reading, Reason};
+use leeward::model::object::ObjectId;
+use serde_json::json;
+
+use super::fixtures::{
+    PXC_PATH, THING_DISCOVERY_PATH, THING_PATH, config_map, healthy_api, healthy_api_with, object_id, pxc_id,
+    pxc_object, read_request, thing_id, thing_object, truncated_body,
+};
+use crate::support::http::Response;
+use crate::support::kube_api::responses::{failure, failure_with_details, plain_text};
+
+#[test]
+fn a_failed_read_does_not_affect_other_objects() {
+    let path = |name: &str| format!("/api/v1/namespaces/pxc/configmaps/{name}");
+    let missing = |name: &str| failure_with_details(404, "NotFound", "x", json!({"name": name, "kind": "configmaps"}));
+    let mut routes = vec![("/apis/broken.io/v1".to_owned(), failure(503, "ServiceUnavailable", "x"))];
+    let mut expected = BTreeMap::new();
+    for index in 0..100 {
+        let name = format!("m{index:02}");
+        let (response, result) = match index % 4 {
+            0 => (truncated_body(), Err(Reason::Unreachable)),
+            1 => (missing(&name), Ok(None)),
+            2 => (failure(403, "Forbidden", "no"), Err(Reason::Forbidden)),
+            _ => (Response::json(200, &config_map(&name)), Ok(Some(config_map(&name)))),
+        };
+        routes.push((path(&name), response));
+        expected.insert(object_id("", "ConfigMap", &name), result);
+    }
+    expected.insert(pxc_id(), Ok(Some(pxc_object())));
+    expected.insert(object_id("broken.io", "Thing", "t"), Err(Reason::CannotTell));
+
+    let api = healthy_api_with(routes);
+    let requests: Vec<Wanted> = expected.keys().map(|id| read_request(id, How::Whole)).collect();
+    let results = api.client().read(&requests);
+    let simplify = |(id, result)| match result {
+        Reading::Found(value) => (id, Ok(Some(value))),
+        Reading::Absent(Absence::Object) => (id, Ok(None)),
+        Reading::Absent(other) => panic!("{id}: {other:?}"),
+        Reading::Unread(error) => (id, Err(error.reason)),
+    };
+    assert_eq!(results.into_iter().map(simplify).collect::<BTreeMap<_, _>>(), expected);
+}
+
+#[test]
+fn discovery_is_cached_but_objects_are_not() {
+    let names = ["a", "b", "c"];
+    let maps =
+        names.map(|name| (format!("/api/v1/namespaces/pxc/configmaps/{name}"), Response::json(200, &config_map(name))));
+    let api = healthy_api_with(maps);
+    let client = api.client();
+    assert_eq!((client.requests(), api.requests().len()), (0, 0), "connecting sends no request");
+
+    let maps = names.map(|name| read_request(&object_id("", "ConfigMap", name), How::Whole));
+    client.read(&maps);
+    client.read(&[read_request(&pxc_id(), How::Whole), maps[0].clone()]);
+    client.read(&[read_request(&thing_id(), How::Whole)]);
+    client.read(&[read_request(&thing_id(), How::Whole)]);
+
+    // Only `Thing` needs a discovery request. The client knows the other kinds.
+    let expected = [
+        "GET /api/v1/namespaces/pxc/configmaps/a",
+        "GET /api/v1/namespaces/pxc/configmaps/a",
+        "GET /api/v1/namespaces/pxc/configmaps/b",
+        "GET /api/v1/namespaces/pxc/configmaps/c",
+        &format!("GET {PXC_PATH}"),
+        &format!("GET {THING_DISCOVERY_PATH}"),
+        &format!("GET {THING_PATH}"),
+        &format!("GET {THING_PATH}"),
+    ];
+    assert_eq!(api.sorted_requests(), expected);
+    assert_eq!(client.requests(), expected.len());
+}
+
+#[test]
+fn failed_discovery_is_not_cached() {
+    let api = healthy_api();
+    api.respond_once(THING_DISCOVERY_PATH, plain_text(500, ""));
+    let client = api.client();
+    let read_thing = || client.read(&[read_request(&thing_id(), How::Whole)]).remove(&thing_id()).unwrap();
+    assert!(matches!(read_thing(), Reading::Unread(error) if error.reason == Reason::CannotTell));
+    assert_eq!(read_thing(), Reading::Found(thing_object()));
+}
+
+#[test]
+fn maximal_timeouts_do_not_overflow() {
+    let api = healthy_api();
+    let deadline = Duration::MAX;
+    let request_timeout = Duration::MAX;
+    let client = Cluster::connect(&Access { deadline, request_timeout, ..api.client_options() }).unwrap();
+    assert_eq!(client.read(&[read_request(&pxc_id(), How::Whole)]), [(pxc_id(), Reading::Found(pxc_object()))].into());
+}
+
+#[test]
+fn reading_no_objects_sends_no_request() {
+    let api = healthy_api();
+    assert_eq!(api.client().read(&[]), BTreeMap::new());
+    assert_eq!(api.sorted_requests(), [""; 0]);
+}
+
+#[test]
+fn an_incomplete_id_is_not_requested() {
+    let api = healthy_api();
+    let with_name = |name: &str| ObjectId { name: name.to_owned(), ..pxc_id() };
+    let without_namespace = ObjectId { namespace: None, ..pxc_id() };
+    for (id, reason) in [
+        (with_name(""), Reason::Rejected),
+        (with_name(".."), Reason::Rejected),
+        (ObjectId { kind: String::new(), ..pxc_id() }, Reason::Rejected),
+        (without_namespace, Reason::CannotTell),
+    ] {
+        let result = api.read(&id, How::Whole);
+        assert!(matches!(&result, Reading::Unread(error) if error.reason == reason), "{id}: {result:?}");
+    }
+    let lines = api.sorted_requests();
+    assert!(lines.iter().all(|line| line.starts_with("GET /apis/") && line.ends_with("/v1")), "{lines:?}");
+}
+
+#[test]
+fn a_name_is_percent_encoded_in_the_path() {
+    let api = healthy_api();
+    api.read(&ObjectId { name: "../c1?x=y#z".to_owned(), ..pxc_id() }, How::Whole);
+    let expected = "GET /apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/..%2Fc1%3Fx%3Dy%23z";
+    assert!(api.sorted_requests().contains(&expected.to_owned()), "{:?}", api.sorted_requests());
+}

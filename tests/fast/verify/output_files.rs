@@ -1,0 +1,148 @@
+//! The files that `verify` writes on request: `--verdict-out` and `--restore-manifest`.
+
+use serde_json::{Value, json};
+
+use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
+
+#[test]
+fn the_verdict_file_equals_the_json_report() {
+    let fixture = IncidentFixture::applied();
+    let run = fixture.verify(&["--timeout", "0", "--verdict-out", "../verdict.json", "--format", "json"]);
+    let file = std::fs::read_to_string(fixture.repo.top().join("verdict.json")).unwrap();
+    assert_eq!(file.replace(&format!("127.0.0.1:{}", fixture.api.port), "SERVER"), run.stdout);
+
+    let saved: Value = serde_json::from_str(&file).unwrap();
+    let expected = json!({"root": "clusters/prod-a/pxc", "namespace": "pxc-a", "name": "cluster1"});
+    assert_eq!(saved["version"], 1);
+    assert_eq!(saved["kind"], "Verdict");
+    assert_eq!(saved["verdict"], "cannot-tell");
+    assert_eq!(saved["incident"], "minio-a-1122");
+    assert_eq!(saved["stage"], "protect");
+    assert_eq!(saved["cluster"], expected);
+}
+
+#[test]
+fn an_unusable_output_file_is_refused_before_any_request() {
+    let fixture = IncidentFixture::applied();
+    let folder = fixture.repo.top();
+    let assert_refused = |flag: &str, file: &str, cause: &str| {
+        let content = if flag == "--verdict-out" { "verdict" } else { "restores" };
+        let run = fixture.verify(&["--test-backup", flag, file]);
+        let expected = format!("error: failed to write {content} `{file}`\ncaused by: {cause}\nhint: {flag} FILE\n");
+        assert_eq!((run.code, run.stderr), (3, expected));
+    };
+    std::fs::write(folder.join("keep.yaml"), "mine: true\n").unwrap();
+    std::fs::write(folder.join("other.json"), "{\"kind\": \"Plan\"}").unwrap();
+    std::os::unix::fs::symlink("keep.yaml", folder.join("link.yaml")).unwrap();
+    for flag in ["--verdict-out", "--restore-manifest"] {
+        assert_refused(flag, "../no/such/file", "no such folder");
+        assert_refused(flag, "../keep.yaml", "it exists, and no earlier run wrote it");
+        assert_refused(flag, "../other.json", "it exists, and no earlier run wrote it");
+        assert_refused(flag, "../link.yaml", "it is a link");
+        assert_refused(flag, "..", "it is a folder");
+    }
+    let both = fixture.verify(&["--verdict-out", "../one", "--restore-manifest", "../one"]);
+    let expected = "error: failed to write restores `../one`\ncaused by: the verdict is written there too\nhint: --restore-manifest FILE\n";
+    assert_eq!((both.code, both.stderr.as_str()), (3, expected));
+    assert!(!fixture.api.was_asked("GET"));
+    assert_eq!(std::fs::read_to_string(folder.join("keep.yaml")).unwrap(), "mine: true\n");
+    assert!(!folder.join("one").exists());
+
+    let file_names = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name());
+    assert!(file_names.into_iter().all(|name| !name.to_string_lossy().starts_with(".leeward-")));
+}
+
+#[test]
+fn a_rerun_replaces_the_files_of_an_earlier_run() {
+    let fixture = IncidentFixture::applied();
+    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["status"] = json!({
+            "state": "Succeeded",
+            "completed": "2026-11-22T10:04:12Z",
+            "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full",
+        });
+    });
+
+    // An empty file, such as one from `mktemp`, may be replaced too.
+    std::fs::write(fixture.repo.top().join("verdict.json"), "").unwrap();
+    let files = ["--verdict-out", "../verdict.json", "--restore-manifest", "../restores.yaml"];
+    let read = |name: &str| std::fs::read_to_string(fixture.repo.top().join(name)).unwrap();
+    let mut previous_verdict = String::new();
+    for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
+        let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
+        assert!(run.code != 3 && run.stderr.ends_with("is in `../restores.yaml`; it is not applied\n"), "{run:?}");
+
+        let verdict = read("verdict.json");
+        assert_ne!(verdict, previous_verdict);
+        assert!(read("restores.yaml").starts_with("# Restores of cluster1"));
+
+        previous_verdict = verdict;
+    }
+}
+
+#[test]
+fn restores_from_both_storages_are_written_but_not_applied() {
+    let fixture = IncidentFixture::applied();
+    let backup = |name: &str, storage: &str, completed: &str, extra_status: Value| {
+        let mut status = json!({"state": "Succeeded", "completed": completed, "destination": "s3://x/y"});
+        for (field, value) in extra_status.as_object().unwrap() {
+            status[field.as_str()] = value.clone();
+        }
+        json!({
+            "apiVersion": "pxc.percona.com/v1",
+            "kind": "PerconaXtraDBClusterBackup",
+            "metadata": {"name": name, "namespace": "pxc-a", "creationTimestamp": completed},
+            "spec": {"pxcCluster": "cluster1", "storageName": storage},
+            "status": status,
+        })
+    };
+    fixture.api.put(backup("cron-older", "minio-a", "2026-11-20T00:07:00Z", json!({})));
+    fixture.api.put(backup(
+        "cron-old",
+        "minio-a",
+        "2026-11-21T00:07:00Z",
+        json!({"latestRestorableTime": "2026-11-22T03:00:00Z"}),
+    ));
+    fixture.verify(&["--test-backup", "--timeout", "0"]);
+    fixture.api.change(TEST_BACKUP_PATH, |backup| {
+        backup["status"] = json!({
+            "state": "Succeeded",
+            "completed": "2026-11-22T10:04:12Z",
+            "destination": "s3://pxc-dr/clusters/prod-a/pxc/cluster1/daily/cluster1-x-full",
+        });
+    });
+    let run = fixture.verify(&["--timeout", "0", "--restore-manifest", "../restores.yaml"]);
+    let note =
+        "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
+    assert_eq!(run.stderr, note);
+
+    let file = std::fs::read_to_string(fixture.repo.top().join("restores.yaml")).unwrap();
+    let expected = "# Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
+# One restore at a time: the first is as it would be applied, the other has a mark before each line.
+---
+# the backup on the new storage, minio-b-daily of 2026-11-22T10:04:12Z
+# without point-in-time recovery: it is off
+apiVersion: pxc.percona.com/v1
+kind: PerconaXtraDBClusterRestore
+metadata:
+  name: \"restore-new-minio-a-11-aca3e\"
+  namespace: \"pxc-a\"
+spec:
+  pxcCluster: \"cluster1\"
+  backupName: \"leeward-minio-a-1122-1\"
+# ---
+# # the newest backup on the failed storage, minio-a of 2026-11-21T00:07:00Z
+# # without point-in-time recovery: whether the binlogs on minio-a-binlogs reach back to this backup is not known; if they do, add `pitr`
+# apiVersion: pxc.percona.com/v1
+# kind: PerconaXtraDBClusterRestore
+# metadata:
+#   name: \"restore-old-minio-a-11-c2fd5\"
+#   namespace: \"pxc-a\"
+# spec:
+#   pxcCluster: \"cluster1\"
+#   backupName: \"cron-old\"
+";
+    assert_eq!(file, expected);
+    assert_eq!(fixture.api.all("perconaxtradbclusterrestores"), [Value::Null; 0]);
+}
