@@ -1,5 +1,6 @@
-//! Files and folders that flags name: read whole up to a size, written to only where nothing lies yet. Keys come from files or
-//! from the environment, never from arguments, and are never shown.
+//! Reads the local files that the user names, up to a size limit, and checks output folders.
+//!
+//! S3 keys come from files or the environment, never from arguments, which other processes can see.
 
 use std::borrow::Cow;
 use std::io::{ErrorKind, Read as _};
@@ -12,97 +13,92 @@ use serde_json::Value;
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::s3::Keys;
+use crate::suggestion::{Hint, placeholder};
 
-/// The largest file of keys or certificates that is read.
-const SIZE_MAX: u64 = 4 << 20;
+/// The size limit for a file with keys or certificates.
+const MAX_CREDENTIALS_BYTES: u64 = 4 << 20;
 
-/// Reads a file up to a size; `hint` mends what is wrong with it.
-///
-/// # Errors
-/// Refuses what is no file of that size.
-pub(crate) fn read(path: &Path, most: u64, hint: &str) -> Result<Vec<u8>, Failure> {
-    let fact = |error: std::io::Error| match error.kind() {
-        ErrorKind::NotFound => "no such file".to_owned(),
-        ErrorKind::IsADirectory => "it is a folder".to_owned(),
-        _ => error.to_string(),
-    };
+/// Reads a file of at most `max_bytes`. An error carries `hint`.
+pub(crate) fn read(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    let read = std::fs::File::open(path).and_then(|file| file.take(most + 1).read_to_end(&mut bytes));
-    read.map_err(|error| refused(fact(error)).hint(hint))?;
-    if bytes.len() as u64 > most {
-        return Err(refused(format!("it has more than {} MiB", most >> 20)).hint(hint));
-    }
-    Ok(bytes)
+    let result = std::fs::File::open(path).and_then(|file| file.take(max_bytes + 1).read_to_end(&mut bytes));
+
+    let message = match result {
+        Ok(length) if length as u64 <= max_bytes => return Ok(bytes),
+        Ok(_) => format!("it has more than {} MiB", max_bytes >> 20),
+        Err(error) => match error.kind() {
+            ErrorKind::NotFound => "no such file".to_owned(),
+            ErrorKind::IsADirectory => "it is a folder".to_owned(),
+            _ => error.to_string(),
+        },
+    };
+    Err(refused(message).hint(hint))
 }
 
-/// Reads a text.
-///
-/// # Errors
-/// As [`read`], and refuses what is no text.
-pub(crate) fn text(path: &Path, most: u64, hint: &str) -> Result<String, Failure> {
-    decoded(&read(path, most, hint)?, hint)
+/// Reads a text file of at most `max_bytes`. An error carries `hint`.
+// RENAME: read_text
+pub(crate) fn text(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<String, Failure> {
+    let hint: Hint = hint.into();
+    decoded(&read(path, max_bytes, &hint)?, hint)
 }
 
-/// Returns the text of a file in any encoding in which people and Windows save YAML.
-///
-/// # Errors
-/// Refuses a file that is not text.
-pub(crate) fn decoded(bytes: &[u8], hint: &str) -> Result<String, Failure> {
-    let text = encoding::text(bytes).map_err(|why| refused(format!("it is {why}")).hint(hint));
-    text.map(Cow::into_owned)
+/// Decodes UTF-8, or the UTF-16 that Windows tools write. An error carries `hint`.
+// RENAME: decode_text
+pub(crate) fn decoded(bytes: &[u8], hint: impl Into<Hint>) -> Result<String, Failure> {
+    encoding::text(bytes).map(Cow::into_owned).map_err(|reason| refused(format!("it is {reason}")).hint(hint))
 }
 
-/// Reads the keys of a file that `--credentials` names.
-///
-/// # Errors
-/// Refuses a file without keys.
+/// Reads the S3 keys in a `--credentials` file.
+// RENAME: read_keys
 pub(crate) fn keys(file: &Path) -> anyhow::Result<Keys> {
-    let keys = text(file, SIZE_MAX, "--credentials FILE")
-        .and_then(|text| Keys::of_file(&text, profile().as_deref(), format!("of file `{}`", file.display())));
-    keys.with_context(|| format!("failed to read credentials `{}`", file.display()))
+    text(file, MAX_CREDENTIALS_BYTES, Hint::flag("--credentials", placeholder("FILE")))
+        .and_then(|content| Keys::of_file(&content, aws_profile().as_deref(), format!("of file `{}`", file.display())))
+        .with_context(|| format!("failed to read credentials `{}`", file.display()))
 }
 
-/// Returns the account that the aws CLI would use.
 #[expect(clippy::disallowed_methods, reason = "this variable belongs to the aws CLI")]
-fn profile() -> Option<String> {
+fn aws_profile() -> Option<String> {
     std::env::var("AWS_PROFILE").ok().filter(|name| !name.is_empty())
 }
 
-/// Returns the keys of the environment, under the names that the operator's Secrets use: nobody said whose they are.
+/// Reads S3 keys from the `AWS_*` variables. They may belong to an unrelated storage.
 #[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
+// RENAME: keys_from_environment
 pub(crate) fn keys_of_environment() -> Option<Keys> {
     Keys::named(|name| std::env::var(name).ok(), "of the environment")
 }
 
-/// Returns the keys of the environment under the names that a MinIO server gives those of its administrator.
+/// Reads the administrator's keys from the variables that configure a MinIO server.
 #[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
+// RENAME: minio_root_keys_from_environment
 pub(crate) fn keys_of_minio() -> Option<Keys> {
-    let own = |name: &str| match name {
+    let read_variable = |name: &str| match name {
         "AWS_ACCESS_KEY_ID" => std::env::var("MINIO_ROOT_USER").ok(),
         "AWS_SECRET_ACCESS_KEY" => std::env::var("MINIO_ROOT_PASSWORD").ok(),
         _ => None,
     };
-    Keys::named(own, "of the environment")
+    Keys::named(read_variable, "of the environment")
 }
 
-/// Reads the certificates of `--ca-file`.
-///
-/// # Errors
-/// As [`read`].
+/// Reads the PEM certificates of `--ca-file`, if it is set.
+// RENAME: read_ca_file
 pub(crate) fn certificates(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>>> {
-    let read = |file: &Path| {
-        read(file, SIZE_MAX, "--ca-file FILE").with_context(|| format!("failed to read CA `{}`", file.display()))
-    };
-    file.map(read).transpose()
+    let Some(file) = file else { return Ok(None) };
+
+    read(file, MAX_CREDENTIALS_BYTES, Hint::flag("--ca-file", placeholder("FILE")))
+        .map(Some)
+        .with_context(|| format!("failed to read CA `{}`", file.display()))
 }
 
-/// Returns the bytes of a key of a Secret.
+/// Decodes one entry in the `data` of a Kubernetes Secret.
+// RENAME: decode_secret_entry
 pub(crate) fn of_secret(secret: &Value, key: &str) -> Option<Vec<u8>> {
     base64::engine::general_purpose::STANDARD.decode(secret["data"][key].as_str()?).ok()
 }
 
-/// Refuses a folder in which something lies already.
-pub(crate) fn check_unused(folder: &Path, hint: &str) -> Result<(), Failure> {
+/// Checks that an output folder is empty or does not exist yet.
+// RENAME: check_empty_folder
+pub(crate) fn check_unused(folder: &Path, hint: impl Into<Hint>) -> Result<(), Failure> {
     if folder.exists() && !folder.is_dir() {
         return Err(refused("it is not a folder").hint(hint));
     }

@@ -60,6 +60,8 @@ pub enum Quirk {
     HurriesCollector,
     /// The scripts of backups sign for `us-west-2` if a storage has no region.
     AssumesRegion,
+    /// Backups do not receive the `AWS_SESSION_TOKEN` of the credentials Secret.
+    IgnoresSessionToken,
     /// The finalizer `delete-s3-backup` deletes the data of a Backup.
     HonoursLegacyFinalizer,
     /// Retention selects Backups by the labels of crVersion 1.15 and older.
@@ -176,6 +178,7 @@ impl Rules {
             Quirk::CollectsBlindly => cr <= 13,
             Quirk::HurriesCollector => (14..=16).contains(&cr),
             Quirk::AssumesRegion => cr >= 18,
+            Quirk::IgnoresSessionToken => cr <= 19,
         }
     }
 
