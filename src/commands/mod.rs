@@ -8,7 +8,6 @@ mod complete;
 mod demo;
 mod diagnose;
 mod key;
-mod merge_preview;
 mod next;
 mod outputs;
 mod page;

@@ -1,35 +1,64 @@
-//! `preview`: Git before, Git after and the live objects → what merging will do. Writes nothing but, on request, the comments
-//! of a pull request.
+//! `leeward preview`: shows how merging a change affects the live cluster, and can post that on the pull request.
 
 use super::Answer;
 use super::comment::Comments;
-use super::merge_preview::{Seen, look};
 use super::outputs::{self, Ended, StepOutputs};
-use crate::cli::{Format, PreviewArgs};
+use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
 use crate::git::Repository;
 use crate::report::Report as _;
+use crate::workflow::RepositoryOptions;
+use crate::workflow::preview::{self, LiveOptions, PreviewRequest, SecretAccess};
 
-/// What the next steps of a pipeline are told, beside what the exit code means.
-const OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
-/// How many bytes the summary of a step may have; GitHub takes 1 MiB.
-const SUMMARY: usize = 1_000_000;
+const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
+/// GitHub limits the summary of a step to 1 MiB.
+const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
-/// Runs the verb.
 pub(super) fn run(args: &PreviewArgs, format: Format) -> anyhow::Result<Answer> {
-    outputs::written(&args.pipeline, &OUTPUTS, shown(args, format))
+    outputs::written(&args.pipeline, &PIPELINE_OUTPUTS, preview_and_comment(args, format))
 }
 
-/// Looks, and keeps the comments where that is asked for.
-fn shown(args: &PreviewArgs, format: Format) -> Ended {
+fn preview_and_comment(args: &PreviewArgs, format: Format) -> Ended {
     let repository = Repository::open(&args.change.repo)?;
-    let Seen { report, failure, code, notes } = look(&repository, &args.change, &args.live, &args.builder)?;
-    let mut answer = Answer { code, failure, notes, ..Answer::of(&report, format) };
-    let summary = report.comments("preview", SUMMARY).into_iter().next();
-    let mut told = StepOutputs { summary, findings: report.findings.clone(), ..StepOutputs::default() };
-    let branch = report.head.name.as_str();
-    let timeout = args.builder.timeout;
-    let comments = Comments { asked: &args.comment, timeout, kind: "preview", branch, past: None };
-    let parts = |limit| report.comments("preview", limit);
-    comments.keep(&repository, parts, (&mut answer, &mut told));
-    Ok((answer, told))
+    let outcome = preview::run(&repository, &to_request(args))?;
+
+    let code = outcome.exit_code();
+    let report = outcome.report;
+    let mut output = Answer { code, failure: outcome.failure, notes: outcome.notes, ..Answer::of(&report, format) };
+    let summary = report.comments("preview", MAX_SUMMARY_BYTES).into_iter().next();
+    let mut step = StepOutputs { summary, findings: report.findings.clone(), ..StepOutputs::default() };
+
+    let comments = Comments {
+        asked: &args.comment,
+        timeout: args.builder.timeout,
+        kind: "preview",
+        branch: &report.head.name,
+        past: None,
+    };
+    comments.keep(&repository, |limit| report.comments("preview", limit), (&mut output, &mut step));
+    Ok((output, step))
+}
+
+fn to_request(args: &PreviewArgs) -> PreviewRequest {
+    let PreviewArgs { change, live, .. } = args;
+    let build = args.builder.to_options();
+
+    PreviewRequest {
+        repository: RepositoryOptions { path: change.repo.clone(), base: change.base.clone() },
+        head: change.head.clone(),
+        clusters: change.cluster.clone(),
+        restrictor: change.load_restrictor.map(Into::into),
+        build,
+        live: LiveOptions {
+            files: live.live.clone(),
+            access: live.cluster.to_access(build.timeout),
+            controller: live.controller,
+            server_dry_run: live.dry_run == DryRunArg::Server,
+            secrets: match live.secrets {
+                SecretsArg::None => SecretAccess::None,
+                SecretsArg::Metadata => SecretAccess::Metadata,
+                SecretsArg::KeyedDigest => SecretAccess::KeyedDigest,
+            },
+            operator_version: live.operator_version.clone(),
+        },
+    }
 }

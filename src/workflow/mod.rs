@@ -8,6 +8,7 @@ pub(crate) mod files;
 pub(crate) mod forges;
 pub(crate) mod live_cluster;
 mod options;
+pub mod preview;
 pub mod recovery;
 pub(crate) mod reverted;
 pub(crate) mod roots;

@@ -2,14 +2,14 @@
 //! forge does not answer, the branch stays pushed, and the answer says what failed.
 
 use super::publish::Published;
-use crate::cli::{ChangeArgs, DryRunArg, LiveArgs, ProposeArgs, SecretsArg};
-use crate::commands::merge_preview;
+use crate::cli::ProposeArgs;
 use crate::commands::recovery::follow_up;
 use crate::forge::{Did, Draft, Forge, Kept, Marker, Past, State};
 use crate::git::{Remote, Repository};
 use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
 use crate::workflow::errors::causes;
 use crate::workflow::forges::{bare, connect, project, pull_line};
+use crate::workflow::{RepositoryOptions, preview};
 
 /// What is asked for.
 pub(super) struct Request<'a> {
@@ -103,22 +103,24 @@ impl Request<'_> {
         }
         let recovery = &self.args.recovery;
         let head = self.report.proposal.as_ref();
-        let change = ChangeArgs {
-            repo: recovery.repository.repo.clone(),
-            base: Some(self.published.recovery.base.name.clone()),
+        let build = recovery.repository.builder.to_options();
+        let request = preview::PreviewRequest {
+            repository: RepositoryOptions {
+                path: recovery.repository.repo.clone(),
+                base: Some(self.published.recovery.base.name.clone()),
+            },
             head: head.map(|proposal| proposal.commit.clone()),
-            cluster: Vec::new(),
-            load_restrictor: recovery.repository.load_restrictor,
+            clusters: Vec::new(),
+            restrictor: recovery.repository.load_restrictor.map(Into::into),
+            build,
+            live: preview::LiveOptions {
+                files: pull.live.clone(),
+                access: recovery.incident.look.clone().unwrap_or_default().to_access(build.timeout),
+                operator_version: recovery.selection.operator_version.clone(),
+                ..Default::default()
+            },
         };
-        let live = LiveArgs {
-            live: pull.live.clone(),
-            cluster: recovery.incident.look.clone().unwrap_or_default(),
-            controller: None,
-            dry_run: DryRunArg::None,
-            secrets: SecretsArg::None,
-            operator_version: recovery.selection.operator_version.clone(),
-        };
-        match merge_preview::look(self.repository, &change, &live, &recovery.repository.builder) {
+        match preview::run(self.repository, &request) {
             Ok(seen) => Some(seen.report),
             Err(error) => {
                 notes.push(format!("the pull request has no preview: {}", causes(&error).join(": ")));

@@ -14,6 +14,7 @@
 
 mod api_server;
 mod argocd;
+pub mod changed_roots;
 mod context;
 mod controller;
 mod diff;

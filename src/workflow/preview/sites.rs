@@ -2,17 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::changed::Changed;
-use super::observe::{Ahead, LiveSide};
-use super::source::Source;
-use crate::cli::LiveArgs;
+use super::LiveOptions;
+use super::live_reader::{LiveReader, Prefetch};
+use super::source::LiveSource;
 use crate::failure::{Failure, outside};
 use crate::fleet::{Fleet, Mismatch};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
+use crate::preview::changed_roots::ChangedRoot;
 use crate::preview::{Merged, RootPreview};
-use crate::workflow::forges as reach;
+use crate::workflow::errors;
 use crate::workflow::sites;
 
 /// The previews from all sites.
@@ -30,34 +30,37 @@ pub(super) struct SitePreviews {
 pub(super) struct SitePreviewer<'a> {
     fleet: &'a Fleet,
     clusters: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
-    merged: Merged,
+    merge_target: Merged,
     previews: SitePreviews,
 }
 
 impl<'a> SitePreviewer<'a> {
-    pub(super) fn new(fleet: &'a Fleet, merged: Merged) -> Self {
+    pub(super) fn new(fleet: &'a Fleet, merge_target: Merged) -> Self {
         let mut clusters: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for id in fleet.clusters() {
             clusters.entry(&id.root).or_default().push(id);
         }
 
-        Self { fleet, clusters, merged, previews: SitePreviews::default() }
+        Self { fleet, clusters, merge_target, previews: SitePreviews::default() }
     }
 
     /// Previews the roots that belong to one source of live objects, and names the others.
-    pub(super) fn preview_one_site(mut self, live: LiveSide, changed: Vec<Changed>) -> anyhow::Result<SitePreviews> {
-        self.add_site(live, changed)?;
+    pub(super) fn preview_one_site(
+        mut self,
+        reader: LiveReader,
+        changed: Vec<ChangedRoot>,
+    ) -> anyhow::Result<SitePreviews> {
+        self.add_site(reader, changed)?;
         Ok(self.previews)
     }
 
     /// Previews each root in its configured context, or else in the current one.
     pub(super) fn preview_configured_sites(
         mut self,
-        args: &LiveArgs,
-        timeout: u64,
-        changed: Vec<Changed>,
+        options: &LiveOptions,
+        changed: Vec<ChangedRoot>,
     ) -> anyhow::Result<SitePreviews> {
-        let mut by_context: BTreeMap<Option<&str>, Vec<Changed>> = BTreeMap::new();
+        let mut by_context: BTreeMap<Option<&str>, Vec<ChangedRoot>> = BTreeMap::new();
         let config = self.fleet.config();
         for root in changed {
             let context = self.clusters_in(&root).find_map(|id| config.context(id));
@@ -69,21 +72,17 @@ impl<'a> SitePreviewer<'a> {
 
         let is_only_site = by_context.len() == 1;
         for (context, roots) in by_context {
-            let paths: Vec<String> = roots.iter().map(|root| root.deployed.path.to_string()).collect();
-            let mut args = args.clone();
-            args.cluster.context = context.map(str::to_owned);
+            let paths: Vec<String> = roots.iter().map(|root| root.built.path.to_string()).collect();
+            let mut options = options.clone();
+            options.access.context = context.map(str::to_owned);
 
-            let opened = LiveSide::open(&args, timeout, Ahead::default()).join();
-            match opened
-                .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-                .and_then(|live| self.add_site(live, roots))
-            {
+            match LiveReader::open(options, Prefetch::default()).and_then(|reader| self.add_site(reader, roots)) {
                 Ok(()) => {}
                 Err(error) if is_only_site => return Err(error),
                 Err(error) => {
-                    let failure = reach::outside(&error);
-                    let fact = format!("`{}` is not previewed: {}", paths.join("`, `"), failure.fact);
-                    self.previews.findings.push(Finding::warn("site-unread", fact));
+                    let failure = errors::outside(&error);
+                    let message = format!("`{}` is not previewed: {}", paths.join("`, `"), failure.fact);
+                    self.previews.findings.push(Finding::warn("site-unread", message));
                     self.previews.failure.get_or_insert(failure);
                 }
             }
@@ -92,15 +91,15 @@ impl<'a> SitePreviewer<'a> {
         Ok(self.previews)
     }
 
-    fn add_site(&mut self, mut live: LiveSide, changed: Vec<Changed>) -> anyhow::Result<()> {
-        live.source.start_over();
-        let changed = self.keep_roots_of_site(&live.source, changed)?;
-        let (roots, findings) = live.observe(changed, self.merged.clone())?;
+    fn add_site(&mut self, mut reader: LiveReader, changed: Vec<ChangedRoot>) -> anyhow::Result<()> {
+        reader.source.restart_timeout();
+        let changed = self.keep_roots_of_site(&reader.source, changed)?;
+        let (roots, findings) = reader.preview_roots(changed, self.merge_target.clone())?;
 
         self.previews.roots.extend(roots);
         self.previews.findings.extend(findings);
-        self.previews.sources.push(live.source.describe());
-        self.previews.requests = live.source.requests().map(|count| count + self.previews.requests.unwrap_or(0));
+        self.previews.sources.push(reader.source.describe());
+        self.previews.requests = reader.source.requests().map(|count| count + self.previews.requests.unwrap_or(0));
         Ok(())
     }
 
@@ -108,7 +107,11 @@ impl<'a> SitePreviewer<'a> {
     ///
     /// # Errors
     /// Fails if that removes every root.
-    fn keep_roots_of_site(&mut self, source: &Source, changed: Vec<Changed>) -> Result<Vec<Changed>, Failure> {
+    fn keep_roots_of_site(
+        &mut self,
+        source: &LiveSource,
+        changed: Vec<ChangedRoot>,
+    ) -> Result<Vec<ChangedRoot>, Failure> {
         let mut kept = Vec::new();
         let mut first_removed = None;
         for root in changed {
@@ -117,14 +120,14 @@ impl<'a> SitePreviewer<'a> {
                 continue;
             };
 
-            let Failure { fact, hint, .. } = mismatch.to_failure(id, &source.describe());
+            let Failure { fact: message, hint, .. } = mismatch.to_failure(id, &source.describe());
             let finding = if mismatch.is_certain() {
-                let fact = format!("`{}` is not previewed: {fact}", id.root);
-                first_removed.get_or_insert_with(|| Failure { hint: hint.clone(), ..outside(&fact) });
-                Finding::warn("root-elsewhere", fact)
+                let message = format!("`{}` is not previewed: {message}", id.root);
+                first_removed.get_or_insert_with(|| Failure { hint: hint.clone(), ..outside(&message) });
+                Finding::warn("root-elsewhere", message)
             } else {
                 kept.push(root);
-                Finding::warn("site-ambiguous", fact)
+                Finding::warn("site-ambiguous", message)
             };
             self.previews.findings.push(Finding { hint, ..finding });
         }
@@ -135,8 +138,8 @@ impl<'a> SitePreviewer<'a> {
         }
     }
 
-    fn find_mismatch(&self, source: &Source, root: &Changed) -> Option<(&'a ClusterId, Mismatch)> {
-        let Source::Cluster(client) = source else { return None };
+    fn find_mismatch(&self, source: &LiveSource, root: &ChangedRoot) -> Option<(&'a ClusterId, Mismatch)> {
+        let LiveSource::Cluster(client) = source else { return None };
 
         self.clusters_in(root).find_map(|id| {
             if let Err(mismatch) = self.fleet.check_context(id, client.context()) {
@@ -152,7 +155,7 @@ impl<'a> SitePreviewer<'a> {
         })
     }
 
-    fn clusters_in(&self, root: &Changed) -> impl Iterator<Item = &'a ClusterId> {
-        self.clusters.get(&root.deployed.path).into_iter().flatten().copied()
+    fn clusters_in(&self, root: &ChangedRoot) -> impl Iterator<Item = &'a ClusterId> {
+        self.clusters.get(&root.built.path).into_iter().flatten().copied()
     }
 }

@@ -1,51 +1,50 @@
-//! One revision, surveyed: its roots, what each reads, and what it builds to. It holds no tree, so that it can be made on
-//! another thread. Must never read a file that cannot be read as one that is not there.
+//! The roots (deployed folders) of one revision, and the files that each of them reads.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 
 use crate::builder::{Builder, Built};
-use crate::cli::ChangeArgs;
 use crate::discovery::kustomization::in_folder;
 use crate::discovery::{self, Root, SurveyedTree};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Files as _;
+use crate::kustomize::restrict::Restrictor;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::workflow::recovery::build_manifests;
-use crate::workflow::roots::{built, restrictor};
+use crate::workflow::roots::built;
 
 /// The files that a root reads, or why that is not known.
-type Inputs = anyhow::Result<BTreeSet<RepoPath>>;
+type RootInputs = anyhow::Result<BTreeSet<RepoPath>>;
 
-/// One revision, surveyed.
-pub(super) struct Side {
+/// Holds no Git tree, so that it can be sent between threads.
+pub(super) struct RevisionRoots {
     pub(super) roots: BTreeMap<RepoPath, Root>,
-    /// The files that each reads.
-    inputs: BTreeMap<RepoPath, Inputs>,
-    /// Those of what is no root of this revision.
-    nothing: BTreeSet<RepoPath>,
-    /// Every file, in git's order, which is that of its bytes.
+    inputs: BTreeMap<RepoPath, RootInputs>,
+    /// Every file in the revision, sorted bytewise as in Git.
     files: Vec<String>,
-    /// The plain roots that have a kustomization in the other revision.
+    /// The folders of plain manifests that have a kustomization in the other revision.
     converted: BTreeSet<RepoPath>,
 }
 
-impl Side {
-    /// Surveys a revision.
-    pub(super) fn of(repository: &Repository, revision: &Base, args: &ChangeArgs) -> anyhow::Result<Self> {
+impl RevisionRoots {
+    pub(super) fn discover(
+        repository: &Repository,
+        revision: &Base,
+        restrictor: Option<Restrictor>,
+    ) -> anyhow::Result<Self> {
         let tree = repository.tree(&revision.commit)?;
         let paths = tree.walk()?;
         let mut roots = BTreeMap::new();
         let mut inputs = BTreeMap::new();
         for mut root in discovery::deployed(&tree, &paths, &tree.remote_addresses()?)? {
-            root.restrictor = args.load_restrictor.map_or(root.restrictor, restrictor);
-            inputs.insert(root.path.clone(), read_by(&tree, &root));
+            root.restrictor = restrictor.unwrap_or(root.restrictor);
+            inputs.insert(root.path.clone(), find_inputs(&tree, &root));
             roots.insert(root.path.clone(), root);
         }
         let files = paths.into_iter().map(|(path, _)| path).collect();
-        Ok(Self { roots, inputs, nothing: BTreeSet::new(), files, converted: BTreeSet::new() })
+        Ok(Self { roots, inputs, files, converted: BTreeSet::new() })
     }
 
     /// Makes the plain folders of this revision comparable with the roots of the other one.
@@ -62,7 +61,8 @@ impl Side {
             // In the other revision, the kustomizations in subfolders are part of this root.
             for subfolder in &plain.manifests {
                 let Some(nested) = self.roots.remove(subfolder) else { continue };
-                let mut others = nested.owners().filter(|owner| !plain.owners().any(|own| own == *owner)).cloned();
+                let mut others =
+                    nested.owners().filter(|owner| !plain.owners().any(|plain_owner| plain_owner == *owner)).cloned();
                 if let Some(owner) = others.next() {
                     let root = Root { owner: Some(owner), other_owners: others.collect(), ..nested.clone() };
                     self.roots.insert(subfolder.clone(), root);
@@ -83,7 +83,7 @@ impl Side {
         let is_missing = |root: &&Root| {
             root.owner.is_none()
                 && !self.roots.contains_key(&root.path)
-                && self.has(&root.path)
+                && self.has_folder(&root.path)
                 && matches!(in_folder(tree, &root.path), Ok(None))
         };
         let missing: Vec<&Root> = other.roots.values().filter(is_missing).collect();
@@ -92,40 +92,41 @@ impl Side {
         }
 
         let paths = tree.walk()?;
-        let surveyed = SurveyedTree::read(tree, &paths, &tree.remote_addresses()?)?;
+        let scanned = SurveyedTree::read(tree, &paths, &tree.remote_addresses()?)?;
         for counterpart in missing {
-            let root = Root { restrictor: counterpart.restrictor, ..surveyed.list_plain_root(&counterpart.path)? };
+            let root = Root { restrictor: counterpart.restrictor, ..scanned.list_plain_root(&counterpart.path)? };
             if !root.cluster_manifests.is_empty() {
-                self.inputs.insert(root.path.clone(), read_by(tree, &root));
+                self.inputs.insert(root.path.clone(), find_inputs(tree, &root));
                 self.roots.insert(root.path.clone(), root);
             }
         }
         Ok(())
     }
 
-    /// Returns whether it has a folder, deployed or not.
-    pub(super) fn has(&self, path: &RepoPath) -> bool {
-        let below = format!("{path}/");
-        let next = self.files.partition_point(|file| *file < below);
-        path.as_str().is_empty() || self.files.get(next).is_some_and(|file| file.starts_with(&below))
+    /// Returns whether the folder exists in this revision, even if nothing deploys it.
+    pub(super) fn has_folder(&self, path: &RepoPath) -> bool {
+        let prefix = format!("{path}/");
+        let next = self.files.partition_point(|file| *file < prefix);
+        path.as_str().is_empty() || self.files.get(next).is_some_and(|file| file.starts_with(&prefix))
     }
 
-    /// Returns the files that a root reads.
+    /// Returns the files that a root reads, or none if `path` is not a root in this revision.
     pub(super) fn inputs(&self, path: &RepoPath) -> Result<&BTreeSet<RepoPath>, &anyhow::Error> {
-        self.inputs.get(path).map_or(Ok(&self.nothing), Result::as_ref)
+        static NO_INPUTS: BTreeSet<RepoPath> = BTreeSet::new();
+        self.inputs.get(path).map_or(Ok(&NO_INPUTS), Result::as_ref)
     }
 
-    /// Returns whether a file that one of some roots reads names the operator's kind.
-    pub(super) fn names_cluster(&self, repository: &Repository, revision: &Base, paths: &[RepoPath]) -> bool {
+    /// Returns whether an input of the roots at `paths` contains the word `PerconaXtraDBCluster`.
+    pub(super) fn mentions_cluster_kind(&self, repository: &Repository, revision: &Base, paths: &[RepoPath]) -> bool {
         let Ok(tree) = repository.tree(&revision.commit) else { return false };
-        let names = |file: &RepoPath| {
+        let mentions_kind = |file: &RepoPath| {
             let bytes = tree.read(file.as_str()).unwrap_or_default();
             memmem::find(&bytes, PXC_KIND.as_bytes()).is_some()
         };
-        paths.iter().filter_map(|path| self.inputs(path).ok()).flatten().any(names)
+        paths.iter().filter_map(|path| self.inputs(path).ok()).flatten().any(mentions_kind)
     }
 
-    /// Builds roots; those that this revision does not have build to nothing.
+    /// Returns one build result for each path. A root that is missing from this revision has no objects.
     ///
     /// # Errors
     /// Fails when the revision cannot be read any more.
@@ -136,27 +137,27 @@ impl Side {
         paths: &[RepoPath],
         builder: &Builder,
     ) -> anyhow::Result<Vec<anyhow::Result<Vec<Object>>>> {
-        // The folders that one root reads are read once for all.
+        // All roots share one tree, which caches the folders that it reads.
         let tree = repository.tree(&revision.commit)?;
-        let objects = |built: Built| built.objects.into_iter().map(|built| built.object).collect();
-        let one = |path: &RepoPath| match self.roots.get(path) {
+        let into_objects = |built: Built| built.objects.into_iter().map(|built| built.object).collect();
+        let build_root = |path: &RepoPath| match self.roots.get(path) {
             Some(root) if self.converted.contains(path) => {
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
-                build_manifests(&tree, root, &manifests, builder).map(objects)
+                build_manifests(&tree, root, &manifests, builder).map(into_objects)
             }
-            Some(root) => built(&tree, root, builder).map(objects),
+            Some(root) => built(&tree, root, builder).map(into_objects),
             None => Ok(Vec::new()),
         };
-        Ok(paths.iter().map(one).collect())
+        Ok(paths.iter().map(build_root).collect())
     }
 }
 
-/// Returns the files that a root reads.
-fn read_by(tree: &Tree<'_>, root: &Root) -> Inputs {
+/// Returns the files that the root's build reads, and those that declare its Flux or Argo CD objects.
+fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
     let owners = root.owners().map(|owner| owner.file.clone());
-    let read = match &root.kustomization {
+    let files = match &root.kustomization {
         Some(_) => discovery::closure(tree, &root.path)?,
         None => root.manifests.iter().cloned().collect(),
     };
-    Ok(read.into_iter().chain(owners).collect())
+    Ok(files.into_iter().chain(owners).collect())
 }

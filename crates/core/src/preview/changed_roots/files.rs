@@ -1,0 +1,57 @@
+//! Matches the files that a change modifies with the *inputs* of roots: the files and folders that their builds read.
+
+use std::collections::BTreeSet;
+
+use crate::model::config;
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+
+/// Returns the valid paths, and a warning that lists the others.
+pub fn parse_paths(paths: &[String]) -> (BTreeSet<RepoPath>, Option<Finding>) {
+    let mut valid = BTreeSet::new();
+    let mut invalid = Vec::new();
+    for path in paths {
+        if let Ok(parsed) = RepoPath::parse(path) {
+            valid.insert(parsed);
+        } else {
+            invalid.push(format!("`{}`", path.escape_debug()));
+        }
+    }
+    if invalid.is_empty() {
+        return (valid, None);
+    }
+    let message = format!("leeward does not follow changed files with these names: {}", invalid.join(", "));
+    (valid, Some(Finding::warn("paths-odd", message)))
+}
+
+/// Returns whether any of the changed `paths` is an input, or is inside a folder that is an input.
+pub fn is_touched(inputs: &BTreeSet<RepoPath>, paths: &BTreeSet<RepoPath>) -> bool {
+    let contains_changed_path = |input: &RepoPath| {
+        paths
+            .range(input.clone()..)
+            .take_while(|path| path.as_str().starts_with(input.as_str()))
+            .any(|path| path.is_in(input))
+    };
+    inputs.iter().any(contains_changed_path)
+}
+
+/// Returns whether `path` or one of its parent folders is an input.
+fn is_input(path: &RepoPath, inputs: &BTreeSet<RepoPath>) -> bool {
+    let top = RepoPath::default();
+    let mut folders = std::iter::successors(Some(path.clone()), |folder| (*folder != top).then(|| folder.parent()));
+    folders.any(|folder| inputs.contains(&folder))
+}
+
+/// Returns a note about the changed files that no root reads.
+pub fn undeployed_files_note(paths: &BTreeSet<RepoPath>, inputs: &BTreeSet<RepoPath>) -> Option<Finding> {
+    let is_leeward_file = |path: &RepoPath| path.name() == "incident.yaml" || config::FILES.contains(&path.as_str());
+    let undeployed: Vec<&RepoPath> =
+        paths.iter().filter(|path| !is_input(path, inputs) && !is_leeward_file(path)).collect();
+    let first = undeployed.first()?;
+    let more = match undeployed.len() - 1 {
+        0 => String::new(),
+        more => format!(" and {more} more"),
+    };
+    let message = format!("changed files that nothing in this repository deploys are not previewed: `{first}`{more}");
+    Some(Finding::note("files-undeployed", message))
+}

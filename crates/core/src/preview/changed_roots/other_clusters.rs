@@ -1,0 +1,212 @@
+//! Removes the roots that are applied to a different Kubernetes cluster than the one being read.
+//!
+//! A repository can deploy to many clusters, often through Flux Kustomizations or Argo CD Applications with the same
+//! name. Without this check, the objects of another cluster would be reported as missing.
+
+use serde_json::Value;
+
+use super::ChangedRoot;
+use crate::discovery::{Controller, Owner};
+use crate::failure::{Failure, outside};
+use crate::model::finding::Finding;
+use crate::model::live::{Live, Reading};
+use crate::model::object::Object;
+use crate::preview::is_elsewhere;
+use crate::suggestion::{Hint, placeholder};
+
+/// Returns a warning for each removed root. `source_name` describes where `live` was read from.
+///
+/// # Errors
+/// Fails if every root is removed, which means that the user selected the wrong cluster.
+pub fn remove_roots_of_other_clusters(
+    changed: &mut Vec<ChangedRoot>,
+    live: &Live,
+    source_name: &str,
+) -> Result<Vec<Finding>, Failure> {
+    let hint = Hint::flag("--context", placeholder("NAME"));
+
+    let mut findings = Vec::new();
+    for change in std::mem::take(changed) {
+        match &change.root.owner {
+            Some(owner) if change.was_deployed && is_applied_to_other_cluster(&change, owner, live) => {
+                let message = format!(
+                    "`{}` is not previewed: `{}` applies it to another cluster",
+                    change.built.path, owner.object
+                );
+                findings.push(Finding::warn("root-elsewhere", message).hint(&hint));
+            }
+            _ => changed.push(change),
+        }
+    }
+
+    if changed.is_empty()
+        && let Some(first) = findings.first()
+    {
+        let message = format!("nothing that changes is applied to {source_name}: {}", first.fact);
+        return Err(outside(message).hint(hint));
+    }
+    Ok(findings)
+}
+
+fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live) -> bool {
+    let owner_in_base = changed.owner_before.as_ref().unwrap_or(&owner.manifest);
+    match live.objects.get(&Object::new(owner.manifest.clone()).id) {
+        Some(Reading::Found(found)) => {
+            is_elsewhere(owner_in_base, found) || has_remote_destination(changed, owner, live)
+        }
+        Some(Reading::Absent(_)) => match owner.controller {
+            // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored in.
+            Controller::Flux => owner.manifest.pointer("/spec/kubeConfig").is_none_or(Value::is_null),
+            // Argo CD may run in another cluster and still deploy to this one.
+            Controller::ArgoCd => has_no_live_objects(changed, owner, live),
+        },
+        Some(Reading::Unread(_)) | None => has_remote_destination(changed, owner, live),
+    }
+}
+
+/// Returns whether an Application deploys outside of Argo CD's own cluster, and has no objects in this one.
+fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &Live) -> bool {
+    let differs_from = |pointer: &str, local: &str| {
+        owner.manifest.pointer(pointer).and_then(Value::as_str).is_some_and(|name| name != local)
+    };
+    let is_remote = differs_from("/spec/destination/server", "https://kubernetes.default.svc")
+        || differs_from("/spec/destination/name", "in-cluster");
+    owner.controller == Controller::ArgoCd && is_remote && has_no_live_objects(changed, owner, live)
+}
+
+/// Returns whether each object of the base revision is known to be absent or to belong to another Application.
+fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &Live) -> bool {
+    let before = &changed.built.before;
+    let is_absent = |object: &Object| match live.objects.get(&object.id) {
+        Some(Reading::Absent(_)) => true,
+        Some(Reading::Found(found)) => is_tracked_by_other_application(found, owner),
+        Some(Reading::Unread(_)) | None => false,
+    };
+    !before.is_empty() && before.iter().all(is_absent)
+}
+
+fn is_tracked_by_other_application(found: &Value, owner: &Owner) -> bool {
+    let tracking_id = found.pointer("/metadata/annotations/argocd.argoproj.io~1tracking-id").and_then(Value::as_str);
+    let name = owner.manifest.pointer("/metadata/name").and_then(Value::as_str).unwrap_or_default();
+    // An Application outside of Argo CD's namespace is written as `namespace_name`.
+    tracking_id
+        .and_then(|tracking_id| tracking_id.split(':').next())
+        .is_some_and(|app| app != name && app.split_once('_').is_none_or(|(_, app)| app != name))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::discovery::Root;
+    use crate::kustomize::restrict::Restrictor;
+    use crate::model::live::{Absence, Reason, Trouble};
+    use crate::model::path::RepoPath;
+    use crate::preview::Deployed;
+    use serde_json::json;
+
+    /// Returns a root that contains one `ConfigMap` and is owned by `manifest`.
+    fn changed_root(controller: Controller, manifest: Value) -> ChangedRoot {
+        let path = RepoPath::parse("clusters/b").unwrap();
+        let object =
+            Object::new(json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "x", "namespace": "n"}}));
+        let owner = Owner {
+            controller,
+            object: "Owner ns/b".to_owned(),
+            file: path.clone(),
+            manifest,
+            namespace: None,
+            substitutes: None,
+            transforms: Vec::new(),
+            suspended: None,
+        };
+        let root = Root { path: path.clone(), owner: Some(owner), restrictor: Restrictor::None, ..Root::default() };
+        ChangedRoot {
+            root,
+            built: Deployed { path, before: vec![object], after: Vec::new(), in_base: true, in_head: true },
+            was_deployed: true,
+            is_deployed: true,
+            owner_before: None,
+        }
+    }
+
+    /// Runs the check with these read results for the owner and the `ConfigMap`.
+    fn finding_ids(change: ChangedRoot, owner: Reading, object: Reading) -> Result<Vec<&'static str>, String> {
+        let id = Object::new(change.root.owner.as_ref().unwrap().manifest.clone()).id;
+        let live =
+            Live { objects: [(id, owner), (change.built.before[0].id.clone(), object)].into(), ..Live::default() };
+        let findings =
+            remove_roots_of_other_clusters(&mut vec![change], &live, "context a").map_err(|failure| failure.fact)?;
+        Ok(findings.iter().map(|finding| finding.id).collect())
+    }
+
+    #[test]
+    fn removes_only_roots_that_are_known_to_run_on_another_cluster() {
+        let absent = || Reading::Absent(Absence::Object);
+        let unread = || Reading::Unread(Trouble::new(Reason::Forbidden, "no"));
+        let flux = |spec: Value| {
+            let manifest = json!({
+                "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+                "metadata": {"name": "b", "namespace": "flux-system"}, "spec": spec,
+            });
+            changed_root(Controller::Flux, manifest)
+        };
+        let argo = |destination: Value| {
+            let manifest = json!({
+                "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
+                "metadata": {"name": "b", "namespace": "argocd"}, "spec": {"destination": destination},
+            });
+            changed_root(Controller::ArgoCd, manifest)
+        };
+        let removed = Err("nothing that changes is applied to context a: `clusters/b` is not previewed: `Owner ns/b` applies it to another cluster".to_owned());
+        assert_eq!(finding_ids(flux(json!({})), absent(), absent()), removed);
+        assert_eq!(finding_ids(flux(json!({})), unread(), absent()), Ok(vec![]));
+        assert_eq!(
+            finding_ids(flux(json!({"kubeConfig": {"secretRef": {"name": "b"}}})), absent(), absent()),
+            Ok(vec![])
+        );
+        let local = json!({"server": "https://kubernetes.default.svc"});
+        let remote = json!({"server": "https://b.example"});
+        assert_eq!(finding_ids(argo(local.clone()), absent(), absent()), removed);
+        assert_eq!(finding_ids(argo(local), Reading::Found(json!({})), absent()), Ok(vec![]));
+        assert_eq!(finding_ids(argo(remote.clone()), Reading::Found(json!({})), absent()), removed);
+        assert_eq!(finding_ids(argo(remote.clone()), Reading::Found(json!({})), Reading::Found(json!({}))), Ok(vec![]));
+        let tracked_by = |app: &str| {
+            let tracking_id = format!("{app}:/ConfigMap:n/x");
+            Reading::Found(json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": tracking_id}}}))
+        };
+        assert_eq!(finding_ids(argo(remote.clone()), Reading::Found(json!({})), tracked_by("a")), removed);
+        assert_eq!(finding_ids(argo(remote), Reading::Found(json!({})), tracked_by("argocd_b")), Ok(vec![]));
+    }
+
+    #[test]
+    fn a_live_owner_with_another_path_or_destination_is_a_different_owner() {
+        let flux = |path: &str| {
+            json!({
+                "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+                "metadata": {"name": "apps", "namespace": "flux-system"}, "spec": {"path": path},
+            })
+        };
+        let present = || Reading::Found(json!({}));
+        let is_removed = |git: &Value, live: &Value, controller| {
+            finding_ids(changed_root(controller, git.clone()), Reading::Found(live.clone()), present()).is_err()
+        };
+        assert!(is_removed(&flux("./apps/b"), &flux("./apps/a"), Controller::Flux));
+        assert!(!is_removed(&flux("./apps/b"), &flux("/apps/b/"), Controller::Flux));
+        // If the change edits the path, the live owner is compared with the base revision.
+        let mut moving = changed_root(Controller::Flux, flux("./apps/b"));
+        moving.owner_before = Some(flux("./apps/a"));
+        assert_eq!(finding_ids(moving, Reading::Found(flux("apps/a")), present()), Ok(vec![]));
+        let argo = |path: &str, server: &str| {
+            json!({
+                "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",
+                "metadata": {"name": "apps", "namespace": "argocd"},
+                "spec": {"source": {"path": path}, "destination": {"server": server}},
+            })
+        };
+        let server_a = "https://a.example";
+        let server_b = "https://b.example";
+        assert!(is_removed(&argo("apps/b", server_a), &argo("apps/a", server_a), Controller::ArgoCd));
+        assert!(is_removed(&argo("apps/a", server_b), &argo("apps/a", server_a), Controller::ArgoCd));
+        assert!(!is_removed(&argo("apps/a", server_a), &argo("./apps/a", server_a), Controller::ArgoCd));
+    }
+}

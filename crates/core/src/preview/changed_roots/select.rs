@@ -1,0 +1,126 @@
+//! Narrows a preview to the database clusters that the user selected.
+//!
+//! If an object moves between two roots, both are previewed. One alone would show a deletion that does not happen,
+//! or hide one that does.
+
+use std::collections::BTreeSet;
+
+use super::ChangedRoot;
+use crate::failure::{Failure, refused};
+use crate::model::cluster::ClusterId;
+use crate::model::finding::Finding;
+use crate::model::name::nearest_cluster;
+use crate::model::object::Object;
+use crate::suggestion::Hint;
+
+/// Keeps the roots of the clusters in `names` and those that they exchange objects with. No names selects all roots.
+///
+/// # Errors
+/// Fails if a name matches no cluster in a changed root.
+pub fn select_clusters(changed: &mut Vec<ChangedRoot>, names: &[String]) -> Result<Vec<Finding>, Failure> {
+    if names.is_empty() {
+        return Ok(Vec::new());
+    }
+    let clusters: Vec<ClusterId> = changed.iter().flat_map(cluster_ids).collect();
+    for name in names {
+        if !clusters.iter().any(|cluster| cluster.is_named(name)) {
+            return Err(unknown_cluster_error(name, &clusters));
+        }
+    }
+    let is_selected: Vec<bool> = changed.iter().map(|change| has_any_cluster(change, names)).collect();
+    let is_kept = add_related_roots(changed, is_selected.clone());
+
+    let mut related = Vec::new();
+    let mut skipped = Vec::new();
+    for (index, change) in std::mem::take(changed).into_iter().enumerate() {
+        let path = format!("`{}`", change.built.path);
+        if !is_kept[index] {
+            skipped.push(path);
+            continue;
+        }
+        if !is_selected[index] {
+            related.push(path);
+        }
+        changed.push(change);
+    }
+
+    let mut findings = Vec::new();
+    if !related.is_empty() {
+        let message = format!("also previewed, because objects move between them: {}", related.join(", "));
+        findings.push(Finding::note("roots-beside", message));
+    }
+    if !skipped.is_empty() {
+        let message = format!("these roots change too, but are not previewed: {}", skipped.join(", "));
+        findings.push(Finding::note("roots-not-chosen", message));
+    }
+    Ok(findings)
+}
+
+/// Also marks each root that exchanges objects with a kept root, directly or through other roots.
+fn add_related_roots(changed: &[ChangedRoot], mut is_kept: Vec<bool>) -> Vec<bool> {
+    let moves: Vec<ObjectMoves<'_>> = changed.iter().map(ObjectMoves::new).collect();
+    let mut pending: Vec<usize> = (0..changed.len()).filter(|index| is_kept[*index]).collect();
+    while let Some(kept) = pending.pop() {
+        for other in 0..changed.len() {
+            if !is_kept[other] && moves[kept].exchanges_with(&moves[other]) {
+                is_kept[other] = true;
+                pending.push(other);
+            }
+        }
+    }
+    is_kept
+}
+
+/// The group, kind and name of an object. The controller may change the namespace, so that is not known yet.
+type MoveKey<'a> = (&'a str, &'a str, &'a str);
+
+/// The objects that leave or enter one root.
+struct ObjectMoves<'a> {
+    removed: BTreeSet<MoveKey<'a>>,
+    added: BTreeSet<MoveKey<'a>>,
+}
+
+impl<'a> ObjectMoves<'a> {
+    fn new(change: &'a ChangedRoot) -> Self {
+        let before = object_keys(&change.built.before);
+        let after = object_keys(&change.built.after);
+        Self {
+            removed: before.difference(&after).copied().collect(),
+            added: after.difference(&before).copied().collect(),
+        }
+    }
+
+    fn exchanges_with(&self, other: &Self) -> bool {
+        !self.removed.is_disjoint(&other.added) || !self.added.is_disjoint(&other.removed)
+    }
+}
+
+fn object_keys(objects: &[Object]) -> BTreeSet<MoveKey<'_>> {
+    objects.iter().map(|object| &object.id).map(|id| (&*id.group, &*id.kind, &*id.name)).collect()
+}
+
+fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
+    let names: BTreeSet<String> = clusters.iter().map(ToString::to_string).collect();
+    let names: Vec<&str> = names.iter().map(String::as_str).collect();
+    let Some(nearest) = nearest_cluster(name, &names) else {
+        return refused("no root with a cluster changes").hint("leave out --cluster");
+    };
+    let short_names: BTreeSet<String> = clusters.iter().map(|cluster| format!("`{}`", cluster.short())).collect();
+    let short_names = short_names.into_iter().collect::<Vec<_>>().join(", ");
+    refused(format!("no cluster `{}` in a root that changes, only {short_names}", name.escape_debug()))
+        .hint(Hint::flag("--cluster", nearest))
+}
+
+fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {
+    cluster_ids(changed).any(|cluster| names.iter().any(|name| cluster.is_named(name)))
+}
+
+/// Returns the clusters that the root has in either revision.
+fn cluster_ids(changed: &ChangedRoot) -> impl Iterator<Item = ClusterId> {
+    let objects = changed.built.before.iter().chain(&changed.built.after);
+    objects.filter(|object| object.is_cluster()).map(|object| ClusterId {
+        root: changed.built.path.clone(),
+        namespace: object.id.namespace.clone(),
+        name: object.id.name.clone(),
+    })
+}

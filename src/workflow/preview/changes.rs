@@ -1,0 +1,228 @@
+//! Finds and builds the roots whose files differ between the base and head revisions.
+//!
+//! A root that fails to build in either revision is left out with a warning. Otherwise it would look as if all of
+//! its objects were created or deleted.
+
+use std::collections::BTreeSet;
+use std::panic::resume_unwind;
+use std::thread;
+
+use super::live_reader::Prefetch;
+use super::revision_roots::RevisionRoots;
+use super::revisions::Revisions;
+use crate::builder::Builder;
+use crate::discovery::Root;
+use crate::failure::{Failure, hint_of, kind_of};
+use crate::git::{Base, Repository};
+use crate::kustomize::restrict::Restrictor;
+use crate::model::finding::Finding;
+use crate::model::live::Live;
+use crate::model::object::PXC_GROUP;
+use crate::model::path::RepoPath;
+use crate::preview::changed_roots::{ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note};
+use crate::preview::{self, Deployed};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::workflow::errors::causes;
+
+/// The roots that change, before they are built.
+pub(super) struct DiscoveredChanges<'a> {
+    repository: &'a Repository,
+    revisions: &'a Revisions,
+    base: RevisionRoots,
+    head: RevisionRoots,
+    changed_roots: Vec<RepoPath>,
+    findings: Vec<Finding>,
+}
+
+/// The roots that change, with their objects in both revisions.
+#[derive(Default)]
+pub(super) struct BuiltChanges {
+    pub(super) changed: Vec<ChangedRoot>,
+    pub(super) findings: Vec<Finding>,
+    /// The error of the first root that could not be built.
+    pub(super) failure: Option<Failure>,
+}
+
+impl<'a> DiscoveredChanges<'a> {
+    pub(super) fn discover(
+        repository: &'a Repository,
+        revisions: &'a Revisions,
+        restrictor: Option<Restrictor>,
+    ) -> anyhow::Result<Self> {
+        let (base, head) = run_in_parallel(
+            repository,
+            |repository| RevisionRoots::discover(repository, &revisions.base, restrictor),
+            || RevisionRoots::discover(repository, &revisions.head, restrictor),
+        )?;
+        let mut base = base?;
+        let mut head = head?;
+        base.align_plain_roots(&head, &repository.tree(&revisions.base.commit)?)?;
+        head.align_plain_roots(&base, &repository.tree(&revisions.head.commit)?)?;
+
+        let changed_files = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
+        let (changed_files, path_warning) = parse_paths(&changed_files);
+        let mut findings: Vec<Finding> = path_warning.into_iter().collect();
+
+        let mut changed_roots = Vec::new();
+        let mut all_inputs = BTreeSet::new();
+        let roots: BTreeSet<&RepoPath> = base.roots.keys().chain(head.roots.keys()).collect();
+        for path in roots {
+            let (inputs, error) = match (base.inputs(path), head.inputs(path)) {
+                (Ok(old), Ok(new)) => (old.union(new).cloned().collect(), None),
+                (Err(error), _) | (_, Err(error)) => (BTreeSet::from([path.clone()]), Some(error)),
+            };
+            if is_touched(&inputs, &changed_files) || base.roots.get(path) != head.roots.get(path) {
+                changed_roots.push(path.clone());
+            } else if let Some(error) = error {
+                findings.push(unknown_inputs_warning(path, error));
+            }
+            all_inputs.extend(inputs);
+        }
+
+        findings.extend(undeployed_files_note(&changed_files, &all_inputs));
+        if let Some(tip) = &revisions.newer_base {
+            findings.extend(check_newer_base(repository, revisions, tip, &all_inputs)?);
+        }
+        Ok(Self { repository, revisions, base, head, changed_roots, findings })
+    }
+
+    /// Returns the reads that can start before the roots are built: their Flux or Argo CD objects, and the operator's
+    /// schemas if a root may contain a database cluster.
+    pub(super) fn prefetch(&self, previews_all_roots: bool) -> Prefetch {
+        let mut prefetch = Prefetch::default();
+        if previews_all_roots {
+            for owner in self.changed_roots.iter().filter_map(|path| self.find_root(path)?.owner.as_ref()) {
+                let empty_root = Deployed {
+                    path: owner.file.clone(),
+                    before: Vec::new(),
+                    after: Vec::new(),
+                    in_base: true,
+                    in_head: true,
+                };
+                prefetch.objects.extend(preview::controllers_wanted(
+                    &empty_root,
+                    Some(&owner.manifest),
+                    &Live::default(),
+                ));
+            }
+        }
+        if self.head.mentions_cluster_kind(self.repository, &self.revisions.head, &self.changed_roots)
+            || self.base.mentions_cluster_kind(self.repository, &self.revisions.base, &self.changed_roots)
+        {
+            prefetch.api_versions.push(format!("{PXC_GROUP}/v1"));
+        }
+        prefetch
+    }
+
+    /// Builds the changed roots of both revisions in parallel.
+    pub(super) fn build(self, builder: &Builder) -> anyhow::Result<BuiltChanges> {
+        let Self { repository, revisions, base, head, changed_roots, .. } = &self;
+        let base_builder = builder.twin();
+        let ((base_builder, base_results), head_results) = run_in_parallel(
+            repository,
+            |repository| {
+                let results = base.build(repository, &revisions.base, changed_roots, &base_builder);
+                (base_builder, results)
+            },
+            || head.build(repository, &revisions.head, changed_roots, builder),
+        )?;
+        builder.take_in(base_builder);
+
+        let mut changes = BuiltChanges::default();
+        for (path, results) in changed_roots.iter().zip(base_results?.into_iter().zip(head_results?)) {
+            match results {
+                (Ok(before), Ok(after)) => {
+                    let built = Deployed {
+                        path: path.clone(),
+                        before,
+                        after,
+                        in_base: base.has_folder(path),
+                        in_head: head.has_folder(path),
+                    };
+                    changes.findings.extend(compare_owners(path, &base.roots, &head.roots));
+                    changes.changed.extend(ChangedRoot::per_owner(base.roots.get(path), head.roots.get(path), &built));
+                }
+                (Err(error), _) | (_, Err(error)) => changes.add_build_error(path, &error),
+            }
+        }
+        changes.findings.extend(self.findings);
+        Ok(changes)
+    }
+
+    fn find_root(&self, path: &RepoPath) -> Option<&Root> {
+        self.head.roots.get(path).or_else(|| self.base.roots.get(path))
+    }
+}
+
+impl BuiltChanges {
+    fn add_build_error(&mut self, path: &RepoPath, error: &anyhow::Error) {
+        let reason = causes(error).join(": ");
+        let hint = hint_of(error).cloned();
+
+        let finding = Finding::warn("root-unbuilt", format!("`{path}` is not previewed: {reason}"));
+        self.findings.push(Finding { hint: hint.clone(), ..finding });
+        self.failure.get_or_insert(Failure {
+            kind: kind_of(error),
+            fact: format!("`{path}` could not be built: {reason}"),
+            hint,
+        });
+    }
+}
+
+/// Runs `background` on a new thread with its own handle to the repository, and `foreground` on this thread.
+fn run_in_parallel<T: Send, U>(
+    repository: &Repository,
+    background: impl FnOnce(&Repository) -> T + Send,
+    foreground: impl FnOnce() -> U,
+) -> anyhow::Result<(T, U)> {
+    let second_handle = repository.twin()?;
+    Ok(thread::scope(|scope| {
+        let thread = scope.spawn(move || background(&second_handle));
+        let foreground_result = foreground();
+        (thread.join().unwrap_or_else(|panic| resume_unwind(panic)), foreground_result)
+    }))
+}
+
+fn unknown_inputs_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {
+    let message = format!(
+        "`{path}` may change too, but is not previewed, because leeward cannot tell which files it reads: {}",
+        causes(error).join(": ")
+    );
+    Finding::warn("root-unsure", message)
+}
+
+/// Warns if commits on the base branch after the merge base change any of `inputs`.
+fn check_newer_base(
+    repository: &Repository,
+    revisions: &Revisions,
+    tip: &Base,
+    inputs: &BTreeSet<RepoPath>,
+) -> anyhow::Result<Option<Finding>> {
+    let newer_paths = repository.changed_paths(&revisions.base.commit, &tip.commit)?;
+    let valid_paths: BTreeSet<RepoPath> = newer_paths.iter().filter_map(|path| RepoPath::parse(path).ok()).collect();
+    // A path that cannot be parsed might be an input.
+    if valid_paths.len() == newer_paths.len() && !is_touched(inputs, &valid_paths) {
+        return Ok(None);
+    }
+    let message = format!(
+        "`{}` has newer commits than `{}`, in files that are deployed: merging gives another result than shown",
+        tip.name, revisions.head.name
+    );
+    Ok(Some(Finding::warn("base-moved", message).hint(update_branch_hint(repository, &revisions.head, tip))))
+}
+
+fn update_branch_hint(repository: &Repository, head: &Base, tip: &Base) -> Hint {
+    let segments: Vec<&str> = head.name.split('/').collect();
+    if let [.., "leeward", incident, "protect"] = segments[..] {
+        // A merge would conflict if both branches open an incident in the same root.
+        return SuggestedCommand::leeward(Subcommand::Propose).flag("--incident", incident).into();
+    }
+
+    let merge = SuggestedCommand::git("merge").operand(&tip.name);
+    if repository.head(None).is_ok_and(|checked_out| checked_out.commit == head.commit) {
+        return merge.into();
+    }
+
+    let checkout = SuggestedCommand::git("checkout").operand(&head.name);
+    Hint::RepositoryScript(format!("{checkout} && {merge}"))
+}

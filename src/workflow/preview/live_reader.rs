@@ -1,0 +1,272 @@
+//! Reads the live state that a preview needs from one site, and runs the prediction on it.
+//!
+//! The first batch of requests covers the roots' objects, their schemas, and the Flux and Argo CD objects declared in
+//! Git. Later batches follow references in the responses. Server-side dry runs come last.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::panic::resume_unwind;
+use std::thread;
+
+use serde_json::Value;
+
+use super::source::{LiveSource, SchemaDocuments};
+use super::{LiveOptions, SecretAccess};
+use crate::kubernetes::{DryRunRequest, How};
+use crate::model::finding::Finding;
+use crate::model::live::{Live, Reading, Reason, Scope, Trouble};
+use crate::model::object::{Object, ObjectId};
+use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
+use crate::preview::schema::Schema;
+use crate::preview::{
+    self, ApplyMethod, Deployed, Merged, Options, RootController, RootPreview, SecretReading, Shared, preview_among,
+};
+use crate::suggestion::Hint;
+
+/// For fewer roots, a second thread costs more time than it saves.
+const MIN_ITEMS_FOR_PARALLEL: usize = 8;
+
+pub(super) struct LiveReader {
+    pub(super) source: LiveSource,
+    options: LiveOptions,
+    /// The objects that have been read so far.
+    live: Live,
+    documents: SchemaDocuments,
+}
+
+/// Reads that can start before the roots are built.
+#[derive(Default)]
+pub(super) struct Prefetch {
+    pub(super) objects: BTreeSet<ObjectId>,
+    /// The API versions whose schemas to read.
+    pub(super) api_versions: Vec<String>,
+}
+
+impl LiveReader {
+    pub(super) fn open(options: LiveOptions, prefetch: Prefetch) -> anyhow::Result<Self> {
+        let source = LiveSource::open(&options)?;
+        let mut reader = Self { source, options, live: Live::default(), documents: SchemaDocuments::new() };
+        if let LiveSource::Cluster(_) = reader.source {
+            reader.read_missing(prefetch.objects, &prefetch.api_versions);
+        }
+        Ok(reader)
+    }
+
+    /// Returns a preview of each root, and the findings about the whole site.
+    ///
+    /// # Errors
+    /// Fails if all roots belong to other sites, or if no random key for the digests of Secrets can be generated.
+    pub(super) fn preview_roots(
+        &mut self,
+        mut changed: Vec<ChangedRoot>,
+        merge_target: Merged,
+    ) -> anyhow::Result<(Vec<RootPreview>, Vec<Finding>)> {
+        self.source.restart_timeout();
+        self.read_root_objects(&mut changed);
+        // The labels and annotations of the live objects can point to controllers that Git does not declare.
+        self.read_missing(changed.iter().flat_map(|change| self.controller_ids(change)).collect(), &[]);
+        let mut findings = remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
+
+        let options = Options {
+            secrets: secret_reading(self.options.secrets)?,
+            operator: self.options.operator_version.clone().or_else(|| declared_operator_version(&changed)),
+            merged: merge_target,
+        };
+        let controllers: Vec<RootController> =
+            changed.iter().map(|change| root_controller(change, &self.live, self.options.controller)).collect();
+
+        let mut wanted = BTreeSet::new();
+        for (change, controller) in changed.iter().zip(&controllers) {
+            wanted.extend(preview::objects_wanted(&change.built, controller));
+            wanted.extend(preview::beside_wanted(controller));
+        }
+        self.read_missing(wanted, &[]);
+        findings.extend(self.store_schemas(&changed));
+
+        let mut live = std::mem::take(&mut self.live);
+        if self.options.server_dry_run {
+            live.dry_runs = self.dry_runs(&changed, &controllers, &live);
+        }
+        let applied: Vec<(&Deployed, &RootController)> =
+            changed.iter().map(|change| &change.built).zip(&controllers).collect();
+        let shared = Shared::of(&applied, &live, &options);
+        let roots =
+            parallel_map(&applied, |(built, controller)| preview_among(built, controller, &live, &options, &shared));
+        // The process exits soon, and freeing all these JSON values would take a tenth of its run time.
+        std::mem::forget(shared);
+        std::mem::forget((changed, controllers, live));
+        Ok((roots, findings))
+    }
+
+    /// Resolves the namespaces of the roots' objects, and reads them with their controllers and schemas.
+    fn read_root_objects(&mut self, changed: &mut [ChangedRoot]) {
+        let ids: BTreeSet<ObjectId> = changed.iter().flat_map(|change| object_ids(&change.built)).collect();
+        let ids: Vec<ObjectId> = ids.into_iter().collect();
+        let mut scopes = self.source.scopes(&ids);
+        // The scope of a well-known kind is assumed at first. Read again if this API server disagrees.
+        for _ in 0..2 {
+            assign_namespaces(changed, &scopes);
+            let wanted = changed
+                .iter()
+                .flat_map(|change| object_ids(&change.built).chain(self.controller_ids(change)))
+                .collect();
+            self.read_missing(wanted, &api_versions_to_read(changed));
+            let confirmed_scopes = self.source.cached_scopes(&ids);
+            if confirmed_scopes == scopes {
+                return;
+            }
+            scopes = confirmed_scopes;
+        }
+    }
+
+    /// Returns the Flux and Argo CD objects of a root, based on Git and on the objects read so far.
+    fn controller_ids(&self, change: &ChangedRoot) -> Vec<ObjectId> {
+        preview::controllers_wanted(&change.built, owner_manifest(change), &self.live)
+    }
+
+    /// Reads objects and schemas that were not read before.
+    fn read_missing(&mut self, mut wanted: BTreeSet<ObjectId>, api_versions: &[String]) {
+        wanted.retain(|id| !self.live.objects.contains_key(id));
+        let (allowed, skipped): (BTreeSet<_>, BTreeSet<_>) =
+            wanted.into_iter().partition(|id| may_read(id, &self.options));
+        let api_versions: Vec<String> =
+            api_versions.iter().filter(|version| !self.documents.contains_key(*version)).cloned().collect();
+
+        let (objects, documents) = self.source.read(&allowed, |id| read_mode(id, &self.options), &api_versions);
+        self.live.objects.extend(objects);
+        self.live.objects.extend(skipped.into_iter().map(|id| (id, Reading::Unread(secret_not_requested()))));
+        self.documents.extend(documents);
+    }
+
+    /// Adds the schemas that the roots need to the live state. Returns a note for each one that could not be read.
+    fn store_schemas(&mut self, changed: &[ChangedRoot]) -> Vec<Finding> {
+        let mut findings = Vec::new();
+        for version in api_versions_to_read(changed) {
+            match self.documents.remove(&version) {
+                Some(Ok(document)) => drop(self.live.documents.insert(version, document)),
+                Some(Err(error)) => findings.push(schema_error_note(&version, error)),
+                // Files hold no schemas.
+                None => {}
+            }
+        }
+        findings
+    }
+
+    /// Sends each object that a controller would apply to the API server as a dry run.
+    fn dry_runs(
+        &self,
+        changed: &[ChangedRoot],
+        controllers: &[RootController],
+        live: &Live,
+    ) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
+        let mut requests = Vec::new();
+        for (change, controller) in changed.iter().zip(controllers) {
+            let sent = preview::objects_sent(&change.built, controller, live);
+            let allowed = sent.into_iter().filter(|object| may_read(&object.id, &self.options));
+            requests.extend(allowed.map(|Object { id, value }| {
+                let manager = controller.method.field_manager().to_owned();
+                DryRunRequest { id, object: value, manager }
+            }));
+        }
+        self.source.dry_runs(&requests)
+    }
+}
+
+/// Maps `values` in order, on two threads if there are many.
+fn parallel_map<T: Sync, U: Send>(values: &[T], function: impl Fn(&T) -> U + Sync) -> Vec<U> {
+    if values.len() < MIN_ITEMS_FOR_PARALLEL {
+        return values.iter().map(function).collect();
+    }
+    let (first, second) = values.split_at(values.len() / 2);
+    thread::scope(|scope| {
+        let second = scope.spawn(|| second.iter().map(&function).collect::<Vec<U>>());
+        let mut results: Vec<U> = first.iter().map(&function).collect();
+        results.extend(second.join().unwrap_or_else(|panic| resume_unwind(panic)));
+        results
+    })
+}
+
+/// Moves each object to the namespace that its controller applies it to.
+fn assign_namespaces(changed: &mut [ChangedRoot], scopes: &BTreeMap<ObjectId, Option<Scope>>) {
+    let by_kind: BTreeMap<(&str, &str, &str), Option<Scope>> =
+        scopes.iter().map(|(id, scope)| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), *scope)).collect();
+    for change in changed {
+        let before = change.owner_before.clone();
+        let after = owner_manifest(change).cloned();
+        let scope = |id: &ObjectId| match scopes.get(id) {
+            Some(scope) => *scope,
+            // An earlier round changed the namespace in this id.
+            None => by_kind.get(&(id.group.as_str(), id.version.as_str(), id.kind.as_str())).copied().flatten(),
+        };
+        let built = &mut change.built;
+        built.before = preview::placed(std::mem::take(&mut built.before), before.as_ref(), &scope);
+        built.after = preview::placed(std::mem::take(&mut built.after), after.as_ref(), &scope);
+    }
+}
+
+/// Returns the API versions of the kinds that have no built-in schema.
+fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
+    let ids = changed
+        .iter()
+        .flat_map(|change| change.built.before.iter().chain(&change.built.after))
+        .map(|object| &object.id);
+    let kinds: BTreeMap<(&str, &str, &str), &ObjectId> =
+        ids.map(|id| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), id)).collect();
+    let unknown = kinds.into_values().filter(|id| !id.group.is_empty() && Schema::embedded(id, None).is_none());
+    let versions: BTreeSet<String> = unknown.map(ObjectId::api_version).collect();
+    versions.into_iter().collect()
+}
+
+fn schema_error_note(version: &str, error: Trouble) -> Finding {
+    let message = format!("the schema of `{version}` could not be read ({}): using leeward's own", error.fact);
+    let mut finding = Finding::note("schema-unread", message);
+    finding.hint = error.hint;
+    finding
+}
+
+fn object_ids(built: &Deployed) -> impl Iterator<Item = ObjectId> {
+    built.before.iter().chain(&built.after).map(|object| object.id.clone())
+}
+
+fn owner_manifest(changed: &ChangedRoot) -> Option<&Value> {
+    changed.root.owner.as_ref().map(|owner| &owner.manifest)
+}
+
+fn root_controller(changed: &ChangedRoot, live: &Live, forced: Option<ApplyMethod>) -> RootController {
+    let owners: Vec<Value> = changed.root.owners().map(|owner| owner.manifest.clone()).collect();
+    let before = changed.owner_before.as_ref().filter(|_| changed.was_deployed);
+    let after = owner_manifest(changed).filter(|_| changed.is_deployed);
+    preview::controller(&owners, live, &changed.built, forced).in_git(before, after)
+}
+
+fn may_read(id: &ObjectId, options: &LiveOptions) -> bool {
+    !id.is_secret() || options.secrets != SecretAccess::None
+}
+
+fn read_mode(id: &ObjectId, options: &LiveOptions) -> How {
+    if id.is_secret() && options.secrets == SecretAccess::Metadata { How::MetadataOnly } else { How::Whole }
+}
+
+fn secret_not_requested() -> Trouble {
+    Trouble::new(Reason::NotAsked, "Secrets are read only with --secrets").hint(Hint::flag("--secrets", "metadata"))
+}
+
+/// Converts the option for the prediction. Digests get a new random key in each run.
+fn secret_reading(access: SecretAccess) -> anyhow::Result<SecretReading> {
+    Ok(match access {
+        SecretAccess::None => SecretReading::NotRead,
+        SecretAccess::Metadata => SecretReading::Metadata,
+        SecretAccess::KeyedDigest => {
+            let mut key = vec![0; 32];
+            getrandom::fill(&mut key).map_err(|error| anyhow::anyhow!("failed to generate random bytes: {error}"))?;
+            SecretReading::KeyedDigest(key)
+        }
+    })
+}
+
+fn declared_operator_version(changed: &[ChangedRoot]) -> Option<String> {
+    changed
+        .iter()
+        .flat_map(|change| change.built.after.iter().chain(&change.built.before))
+        .filter(|object| object.is_cluster())
+        .find_map(|object| object.text("/spec/crVersion").map(str::to_owned))
+}

@@ -1,0 +1,111 @@
+//! Predicts how merging a change will affect the live cluster, without writing anything.
+//!
+//! The workflow finds the roots (deployed folders) that differ between the base and head revisions, builds both
+//! versions, and reads the live objects. [`crate::preview`] then computes the prediction.
+
+mod changes;
+mod live_files;
+mod live_reader;
+mod request;
+mod reverted;
+mod revision_roots;
+mod revisions;
+mod sites;
+mod source;
+
+pub use request::{LiveOptions, PreviewRequest, SecretAccess};
+
+use crate::failure::Failure;
+use crate::fleet::Fleet;
+use crate::git::{Base, Repository, Trunk};
+use crate::model::config::Config;
+use crate::preview::Merged;
+use crate::preview::changed_roots::select_clusters;
+use crate::report::{BaseLine, PreviewReport, Summary};
+use crate::workflow::recovery::{config_or_warning, load_fleet};
+use changes::{BuiltChanges, DiscoveredChanges};
+use live_reader::LiveReader;
+use revisions::resolve_revisions;
+use sites::SitePreviewer;
+
+pub struct PreviewOutcome {
+    pub report: PreviewReport,
+    /// The reason why the report is partial: a site could not be read, or a root could not be built.
+    pub failure: Option<Failure>,
+    /// Notes about the kustomize implementation that built the roots.
+    pub notes: Vec<String>,
+}
+
+impl PreviewOutcome {
+    /// A failed read of an object takes precedence over a partial report, and both over differences.
+    pub fn exit_code(&self) -> u8 {
+        match &self.failure {
+            Some(failure) if !Summary::of(&self.report.roots).failed => failure.kind.exit_code(),
+            _ => self.report.summary().exit_code(),
+        }
+    }
+}
+
+/// Previews the change in `request`.
+///
+/// # Errors
+/// Fails if Git or the live objects cannot be read, or if the revisions cannot be compared.
+pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<PreviewOutcome> {
+    let revisions = resolve_revisions(repository, request)?;
+    let builder = request.build.create_builder();
+    let discovered = DiscoveredChanges::discover(repository, &revisions, request.restrictor)?;
+
+    // Contexts come from the base branch, so that a pull request cannot redirect its own preview. An invalid
+    // `leeward.yaml` must not block the pull request that repairs it.
+    let base_tree = repository.tree(&revisions.newer_base.as_ref().unwrap_or(&revisions.base).commit)?;
+    let reads_server = request.live.files.is_empty();
+    let (config, config_warning) = if reads_server { config_or_warning(&base_tree) } else { (Config::default(), None) };
+    let is_single_site = !config.has_contexts() || request.live.access.context.is_some();
+
+    // If there is only one site, start reading it while the roots are built.
+    let reader_thread = is_single_site.then(|| {
+        let options = request.live.clone();
+        let prefetch = discovered.prefetch(request.clusters.is_empty());
+        std::thread::spawn(move || LiveReader::open(options, prefetch))
+    });
+    let BuiltChanges { mut changed, mut findings, failure } = discovered.build(&builder)?;
+    findings.extend(reverted::find_harmful_reverts(repository, &revisions, &changed)?);
+    let Trunk { branch, is_default, addresses } = repository.trunk(&revisions.base)?;
+    findings.extend(select_clusters(&mut changed, &request.clusters)?);
+    findings.extend(config_warning);
+
+    let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
+    let needs_fleet = config.has_contexts() || (reads_server && has_unowned_root);
+    let fleet = if needs_fleet { load_fleet(&base_tree, &builder, config)? } else { Fleet::default() };
+    let previewer = SitePreviewer::new(&fleet, Merged { branch, is_default, addresses });
+    let previews = match reader_thread {
+        Some(thread) => {
+            let reader = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+            previewer.preview_one_site(reader, changed)?
+        }
+        None => previewer.preview_configured_sites(&request.live, changed)?,
+    };
+
+    let failure = previews.failure.or(failure);
+    findings.extend(previews.findings);
+    for finding in &mut findings {
+        finding.hint = finding.hint.take().map(|hint| request.repository.apply_to_hint(hint));
+    }
+
+    let report = PreviewReport {
+        base: revision_line(&revisions.base),
+        head: revision_line(&revisions.head),
+        live: previews.sources.join(", "),
+        requests: previews.requests,
+        builder: builder.describe(),
+        roots: previews.roots,
+        findings,
+        next: None,
+        is_partial: failure.is_some(),
+    };
+    Ok(PreviewOutcome { report, failure, notes: builder.notes() })
+}
+
+fn revision_line(revision: &Base) -> BaseLine {
+    BaseLine { name: revision.name.clone(), commit: revision.commit.id.clone() }
+}

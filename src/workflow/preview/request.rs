@@ -1,0 +1,48 @@
+//! The input of the preview workflow.
+
+use std::path::PathBuf;
+
+use crate::kubernetes::Access;
+use crate::kustomize::restrict::Restrictor;
+use crate::preview::ApplyMethod;
+use crate::workflow::{BuildOptions, RepositoryOptions};
+
+#[derive(Debug, Clone)]
+pub struct PreviewRequest {
+    /// The repository, and the branch that the change would be merged into.
+    pub repository: RepositoryOptions,
+    /// The revision with the change. `None` selects the checked-out one.
+    pub head: Option<String>,
+    /// The database clusters to preview. If empty, everything that changes is previewed.
+    pub clusters: Vec<String>,
+    /// Overrides the load restrictor that each root's controller uses.
+    pub restrictor: Option<Restrictor>,
+    pub build: BuildOptions,
+    pub live: LiveOptions,
+}
+
+/// How the live objects are read.
+#[derive(Debug, Clone, Default)]
+pub struct LiveOptions {
+    /// Saved `kubectl get` output to read instead of an API server.
+    pub files: Vec<PathBuf>,
+    /// The API server. If this has no context, the contexts in `leeward.yaml` apply.
+    pub access: Access,
+    /// Overrides the detected controller.
+    pub controller: Option<ApplyMethod>,
+    /// Whether to check the prediction against a server-side dry run.
+    pub server_dry_run: bool,
+    pub secrets: SecretAccess,
+    /// Selects the built-in schemas if the API server serves none. The default is `spec.crVersion`.
+    pub operator_version: Option<String>,
+}
+
+/// How much of each Secret a preview may read.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum SecretAccess {
+    #[default]
+    None,
+    Metadata,
+    /// Values are read too, and compared by their digests.
+    KeyedDigest,
+}

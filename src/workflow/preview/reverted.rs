@@ -1,0 +1,66 @@
+//! Warns if a change reverts a stage of an incident by hand and so breaks backups.
+//!
+//! A revert shows as an `incident.yaml` that is deleted or goes back to an earlier stage. leeward's own proposals
+//! are skipped, because they describe their effects themselves.
+
+use super::revisions::Revisions;
+use crate::git::{Base, Repository};
+use crate::kustomize::files::Files as _;
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::incident::Incident;
+use crate::preview::changed_roots::ChangedRoot;
+use crate::verify::undone;
+use crate::workflow::reverted::{Reverted, findings};
+
+struct RevertedIncident {
+    /// The incident in the base revision.
+    incident: Incident,
+    keeps_earlier_stage: bool,
+}
+
+pub(super) fn find_harmful_reverts(
+    repository: &Repository,
+    revisions: &Revisions,
+    changed: &[ChangedRoot],
+) -> anyhow::Result<Vec<Finding>> {
+    let reverted = find_reverted_incidents(repository, revisions)?;
+
+    let mut harmful = Vec::new();
+    for RevertedIncident { incident, keeps_earlier_stage } in &reverted {
+        let Some(cluster) = find_cluster_in_head(incident, changed) else { continue };
+        if let Some(harm) = undone(incident, &cluster.backup, *keeps_earlier_stage) {
+            harmful.push(Reverted { incident, is_left: *keeps_earlier_stage, cluster: cluster.id.short(), harm });
+        }
+    }
+    Ok(findings(&harmful))
+}
+
+fn find_reverted_incidents(repository: &Repository, revisions: &Revisions) -> anyhow::Result<Vec<RevertedIncident>> {
+    let paths = repository.changed_paths(&revisions.base.commit, &revisions.head.commit)?;
+
+    let mut reverted = Vec::new();
+    for path in paths.iter().filter(|path| path.ends_with("/incident.yaml")) {
+        let Some(before) = read_incident(repository, &revisions.base, path)? else { continue };
+        let after = read_incident(repository, &revisions.head, path)?;
+        let is_reverted = after.as_ref().is_none_or(|after| !after.stage.has_reached(before.stage));
+        if is_reverted && !repository.is_leewards(&revisions.head.commit, &before.id)? {
+            reverted.push(RevertedIncident { incident: before, keeps_earlier_stage: after.is_some() });
+        }
+    }
+    Ok(reverted)
+}
+
+fn read_incident(repository: &Repository, revision: &Base, path: &str) -> anyhow::Result<Option<Incident>> {
+    let bytes = repository.tree(&revision.commit)?.read(path).unwrap_or_default();
+    Ok(Incident::of_bytes(&bytes))
+}
+
+fn find_cluster_in_head(incident: &Incident, changed: &[ChangedRoot]) -> Option<Cluster> {
+    let built = &changed.iter().find(|change| change.built.path.as_str() == incident.cluster.root)?.built;
+    built
+        .after
+        .iter()
+        .filter_map(|object| Cluster::read(&built.path, object, None).ok().flatten())
+        .find(|cluster| incident.cluster.names(&cluster.id))
+}
