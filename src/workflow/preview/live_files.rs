@@ -60,10 +60,10 @@ impl LiveFiles {
                     .hint(live_flag_hint())
                     .into());
             }
-            return self.add_text(&decoded(&bytes, &live_flag_hint().to_string())?);
+            return self.add_text(&decoded(&bytes, live_flag_hint())?);
         }
         if !path.is_dir() {
-            return self.add_text(&text(path, MAX_FILE_BYTES, &live_flag_hint().to_string())?);
+            return self.add_text(&text(path, MAX_FILE_BYTES, live_flag_hint())?);
         }
         let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
         let mut files = entries.collect::<std::io::Result<Vec<PathBuf>>>()?;
@@ -78,7 +78,7 @@ impl LiveFiles {
             return Err(refused("no YAML or JSON file in the folder").hint(export_hint()).into());
         }
         for file in files {
-            let read = text(&file, MAX_FILE_BYTES, &export_hint().to_string())
+            let read = text(&file, MAX_FILE_BYTES, export_hint())
                 .map_err(anyhow::Error::from)
                 .and_then(|text| self.add_text(&text));
             read.with_context(|| format!("failed to read file `{}`", file.display()))?;
