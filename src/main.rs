@@ -99,9 +99,14 @@ fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result
         let Some(question) = open.and_then(|open| open.questions.first()).filter(|_| cli.format != Format::Json) else {
             return ended;
         };
-        let options: Vec<[String; 2]> =
-            question.options.iter().map(|(value, about)| [report::escaped(value), report::escaped(about)]).collect();
-        let Some((index, args)) = console.pick(question.text, &options).zip(cli.recovery()) else { return ended };
-        (question.set)(args, question.options[index].0.clone());
+        let options: Vec<[String; 2]> = question
+            .answers
+            .iter()
+            .map(|answer| [report::escaped(&answer.value), report::escaped(&answer.description)])
+            .collect();
+        let Some((index, args)) = console.pick(question.option.prompt(), &options).zip(cli.recovery()) else {
+            return ended;
+        };
+        args.set_option(question.option, question.answers[index].value.clone());
     }
 }

@@ -1,90 +1,136 @@
-//! What `plan` and `propose` have in common: flags → request, recovery → answer, and the command of the next stage.
+//! Converts the flags that `plan` and `propose` share into a request, and the outcome into output.
 
-use std::time::Duration;
+use std::path::Path;
 
 use anyhow::Context as _;
 
 use super::Answer;
-use super::next::Command;
-use crate::cli::{Activation, Format, RecoveryArgs, TargetArgs};
+use crate::cli::{Activation, Format, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
 use crate::failure::Failure;
-use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
-use crate::model::config::Config;
+use crate::model::incident::Stage;
 use crate::model::name::{IncidentId, object_name};
 use crate::model::target::{SecretKey, Target};
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType, WrittenAs};
 use crate::model::version::Version;
-use crate::model::yaml;
-use crate::plan::ClusterPlan;
+use crate::plan::Scope;
 use crate::redact;
-use crate::render::overlay::ActivationMethod::{Append, Component};
-use crate::report::{ClusterFollowUp, FollowUp, PlanReport, RefusalLine, verdict_read};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
-use crate::workflow::files::text;
-use crate::workflow::forges::access;
-use crate::workflow::recovery::{Diagnosis, Recovery, RecoveryRequest, refusal};
-use crate::workflow::roots::{builder, restrictor};
+use crate::render::overlay::ActivationMethod;
+use crate::report::verdict_read;
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::recovery::{
+    ConfigFile, Diagnosis, IncidentOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
+    SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
+};
+use crate::workflow::{RepositoryOptions, files};
 
-/// The largest diagnosis or verdict that is read.
-const SIZE_MAX: u64 = 4 << 20;
-/// What makes a diagnosis.
-const DIAGNOSE: &str = "leeward diagnose --log FILE --format json";
-/// What makes a verdict.
-const VERIFY: &str = "leeward verify --incident ID --test-backup --verdict-out FILE";
+/// The size limit for a saved diagnosis or verdict.
+const MAX_REPORT_BYTES: u64 = 4 << 20;
 
-/// Returns what flags ask for; reads the files that they name.
-///
-/// # Errors
-/// Refuses values and files that cannot be used.
-pub(super) fn request(args: &RecoveryArgs) -> anyhow::Result<RecoveryRequest> {
+/// Validates the flags and reads the files that they name.
+pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<RecoveryRequest> {
     let RecoveryArgs { repository, selection, target, incident } = args;
-    let config = repository.config.as_deref().map(|path| {
-        let text = text(path, yaml::OWN_SIZE_MAX as u64, "--config FILE");
-        let config = text.and_then(|text| Config::parse(&text));
-        config.with_context(|| format!("failed to read config `{}`", path.display()))
-    });
-    let diagnosis = incident.diagnosis.as_deref().map(|path| {
-        let diagnosis = text(path, SIZE_MAX, DIAGNOSE).and_then(|text| Diagnosis::parse(&text));
-        diagnosis.with_context(|| format!("failed to read diagnosis `{}`", path.display()))
-    });
-    let verdicts = incident.verdict.iter().map(|path| {
-        let name = path.display().to_string();
-        let verdict = text(path, SIZE_MAX, VERIFY).and_then(|text| verdict_read(&text));
-        verdict.with_context(|| format!("failed to read verdict `{name}`")).map(|verdict| (name, verdict))
-    });
-    incident.incident.as_deref().map(IncidentId::parse).transpose()?;
-    let inline_target = inline(target)?;
-    target.credentials_secret.as_deref().map(|name| object_name("Secret", name)).transpose()?;
+    if let Some(id) = &incident.incident {
+        IncidentId::parse(id)?;
+    }
+    let inline = parse_inline_target(target)?;
+    if let Some(name) = &target.credentials_secret {
+        object_name("Secret", name)?;
+    }
+
+    let build = repository.builder.to_options();
     Ok(RecoveryRequest {
-        repository: repository.clone(),
-        selection: selection.clone(),
-        target: target.clone(),
-        incident: incident.clone(),
-        config: config.transpose()?,
-        builder: builder(&repository.builder),
-        restrictor: repository.load_restrictor.map(restrictor),
-        operator_version: selection.operator_version.as_deref().map(Version::parse).transpose()?,
-        inline_target,
-        diagnosis: diagnosis.transpose()?,
-        verdicts: verdicts.collect::<anyhow::Result<_>>()?,
-        cluster: incident.look.as_ref().map(|look| access(look, Duration::from_secs(repository.builder.timeout))),
-        methods: match incident.activation {
-            Activation::Auto => &[Component, Append],
-            Activation::Component => &[Component],
-            Activation::Append => &[Append],
+        repository: RepositoryOptions { path: repository.repo.clone(), base: repository.base.clone() },
+        selection: SelectionOptions {
+            clusters: selection.cluster.clone(),
+            all: selection.all,
+            exclude: selection.exclude.clone(),
+            storage: selection.storage.clone(),
+            scope: if selection.only_storage { Scope::OnlyStorage } else { Scope::Endpoint },
         },
-        command: Command::of("propose", args).staged(args).line(),
-        plan: plan_line(args),
+        target: TargetOptions {
+            name: target.to.clone(),
+            inline,
+            credentials_secret: target.credentials_secret.clone(),
+            key_expires: target.key_expires,
+            retention: target.retention,
+        },
+        incident: IncidentOptions {
+            id: incident.incident.clone(),
+            action: incident.action,
+            stage: incident.stage,
+            reason: incident.reason.clone(),
+            confirmed_backup: incident.confirmed_backup.clone(),
+        },
+        config: repository.config.as_deref().map(ConfigFile::read).transpose()?,
+        build,
+        restrictor: repository.load_restrictor.map(Into::into),
+        create_kustomization: repository.create_kustomization,
+        methods: match incident.activation {
+            Activation::Auto => &[ActivationMethod::Component, ActivationMethod::Append],
+            Activation::Component => &[ActivationMethod::Component],
+            Activation::Append => &[ActivationMethod::Append],
+        },
+        operator_version: selection.operator_version.as_deref().map(Version::parse).transpose()?,
+        diagnosis: incident.diagnosis.as_deref().map(read_diagnosis_file).transpose()?,
+        verdicts: incident.verdict.iter().map(|path| read_verdict_file(path)).collect::<anyhow::Result<_>>()?,
+        access: incident.look.as_ref().map(|flags| flags.to_access(build.timeout)),
+        flags: repeat_recovery_flags(args),
     })
 }
 
-/// Returns a run as a `plan` command.
-pub(super) fn plan_line(args: &RecoveryArgs) -> String {
-    Command::of("plan", args).selected(args).staged(args).line()
+fn read_diagnosis_file(path: &Path) -> anyhow::Result<Diagnosis> {
+    files::text(path, MAX_REPORT_BYTES, Diagnosis::source_command())
+        .and_then(|text| Diagnosis::parse(&text))
+        .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
 }
 
-/// Returns the target that flags describe.
-fn inline(args: &TargetArgs) -> Result<Option<Target>, Failure> {
+fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
+    let file = path.display().to_string();
+    let hint = SuggestedCommand::leeward(Subcommand::Verify)
+        .flag("--incident", placeholder("ID"))
+        .switch("--test-backup")
+        .flag("--verdict-out", placeholder("FILE"));
+    let report = files::text(path, MAX_REPORT_BYTES, hint)
+        .and_then(|text| verdict_read(&text))
+        .with_context(|| format!("failed to read verdict `{file}`"))?;
+
+    Ok(SavedVerdict { file, report })
+}
+
+/// Sorts the flags of this run into the groups from which suggested commands are built.
+fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
+    let reason = args.incident.reason.as_deref().map(sanitize_line);
+    let incident = repeat_flags(Subcommand::Propose, &IncidentArgs { reason, ..args.incident.clone() });
+    let selection = repeat_flags(Subcommand::Propose, &args.selection);
+
+    let settings = repeat_flags(Subcommand::Propose, &args.repository)
+        .without(&["--repo", "--base", "--config", "--timeout"])
+        .append(&selection)
+        .without(&["--cluster", "--all", "--exclude"])
+        .append(&repeat_flags(Subcommand::Propose, &args.target))
+        .append(&incident)
+        .without(&["--stage", "--confirmed-backup", "--verdict"]);
+    let setting_names: Vec<&str> = settings.flag_names().collect();
+
+    // `--all` is the default unless an incident is named.
+    let mut clusters = selection.without(&setting_names);
+    if args.incident.incident.is_none() {
+        clusters = clusters.without(&["--all"]);
+    }
+
+    let mut stage = incident.without(&setting_names);
+    if let Some(api_server) = &args.incident.look
+        && args.incident.stage != Stage::Protect
+    {
+        stage = stage.append(&api_server.to_flags());
+        stage.redact(&redact::text);
+    }
+
+    RecoveryFlags { settings, clusters, stage, plan_only: Arguments::new() }
+}
+
+/// Returns the target that `--endpoint` or `--size` defines.
+fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
     let ca = args.ca_secret.as_deref().map(SecretKey::parse).transpose()?;
     let entry = match (&args.endpoint, &args.size) {
         (None, None) => return Ok(None),
@@ -104,65 +150,24 @@ fn inline(args: &TargetArgs) -> Result<Option<Target>, Failure> {
             ..TargetEntry::default()
         },
     };
-    let name = if args.endpoint.is_some() { "secondary" } else { "buffer" };
-    entry.target(args.to.as_deref().unwrap_or(name), WrittenAs::Flags).map(Some)
+    let default_name = if args.endpoint.is_some() { "secondary" } else { "buffer" };
+    entry.target(args.to.as_deref().unwrap_or(default_name), WrittenAs::Flags).map(Some)
 }
 
-/// Returns the command to run once the stage is merged. A cluster that waits for a test backup comes first.
-pub(super) fn after(recovery: &Recovery, args: &RecoveryArgs) -> Option<Hint> {
-    let clusters = &recovery.plan.clusters;
-    let waiting = clusters.iter().find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
-
-    verify_command(recovery, waiting.or(clusters.first())?, args).map(Into::into)
-}
-
-/// Returns the input for the closing sections of the pull request.
-pub(super) fn follow_up(recovery: &Recovery, args: &RecoveryArgs) -> FollowUp {
-    let clusters = recovery.plan.clusters.iter().filter_map(|plan| {
-        Some(ClusterFollowUp { state: plan.state?, verify_command: verify_command(recovery, plan, args) })
-    });
-    let plan_command = match plan_line(args).into() {
-        Hint::Command(command) => *command,
-        _ => SuggestedCommand::leeward(Subcommand::Plan),
-    };
-
-    FollowUp { plan_command, base: args.repository.base.clone(), clusters: clusters.collect() }
-}
-
-fn step_after_merge(plan: &ClusterPlan) -> Option<NextStep> {
-    Some(lifecycle::next_step(plan.state?, Rollout::Merged(BackupEvidence::Unknown)))
-}
-
-fn verify_command(recovery: &Recovery, plan: &ClusterPlan, args: &RecoveryArgs) -> Option<SuggestedCommand> {
-    let step = step_after_merge(plan)?;
-    if step == NextStep::Done {
-        return None;
+impl RecoveryArgs {
+    /// Sets a flag to the value that the user picked at a prompt.
+    pub fn set_option(&mut self, option: MissingOption, value: String) {
+        match option {
+            MissingOption::Storage => self.selection.storage = Some(value),
+            MissingOption::Target => self.target.to = Some(value),
+            MissingOption::VolumeSize => self.target.size = Some(value),
+        }
     }
-
-    let mut command = SuggestedCommand::leeward(Subcommand::Verify)
-        .in_repository(&args.repository.repo, args.repository.base.as_deref())
-        .flag("--incident", &recovery.plan.incident)
-        .flag("--cluster", &plan.cluster.id);
-    if let Some(access) = &args.incident.look {
-        command = command.append(&access.for_context(recovery.config.context(&plan.cluster.id)).to_flags());
-    }
-
-    Some(command.switch_if("--test-backup", step == NextStep::TakeTestBackup))
 }
 
-/// Returns the answer: the report, and a failure if a guard refused or if the remote or the forge did.
-pub(super) fn answer(
-    recovery: &Recovery,
-    request: &RecoveryRequest,
-    (report, failure): (&PlanReport, Option<Failure>),
-    format: Format,
-) -> Answer {
-    let failure = failure.or_else(|| recovery.plan.is_refused().then(|| refusal(recovery, request)));
-    let line = |failure: &Failure| RefusalLine {
-        error: redact::text(&failure.fact),
-        hint: failure.hint.clone().map(|hint| hint.redacted(redact::text)),
-    };
-    let report = &PlanReport { refusal: failure.as_ref().map(line), ..report.clone() };
+pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> Answer {
+    let RecoveryOutcome { report, failure, notes } = outcome;
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Answer { code, failure, ..Answer::of(report, format) }
+
+    Answer { code, failure, notes, ..Answer::of(&report, format) }
 }

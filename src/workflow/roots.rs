@@ -1,4 +1,4 @@
-//! Who builds, as flags ask for it, and roots as controllers deploy them.
+//! Builds roots, the folders that Flux or Argo CD deploys, and reads their clusters.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use crate::discovery::Root;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
-use crate::workflow::recovery::{build_manifests, clusters};
+use crate::workflow::recovery::{build_manifests, read_clusters};
 
 /// Returns the builder that flags ask for.
 #[expect(clippy::disallowed_methods, reason = "PATH is where programs are; it is no setting of leeward")]
@@ -25,17 +25,12 @@ pub(crate) fn restrictor(restrictor: LoadRestrictor) -> Restrictor {
 }
 
 /// Builds a root and returns its clusters.
-///
-/// # Errors
-/// As [`built`], and where a cluster cannot be read.
+// RENAME: load_root_clusters
 pub(crate) fn clusters_of(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Vec<Cluster>> {
-    clusters(root, &build_clusters(files, root, builder)?.applied(root))
+    read_clusters(root, &build_clusters(files, root, builder)?.applied(root))
 }
 
 /// Builds a root in order to read its clusters. Other files of a plain folder cannot affect them, and are not read.
-///
-/// # Errors
-/// As [`Builder::build`].
 pub(crate) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
     match root.kustomization {
         Some(_) => built(files, root, builder),
@@ -43,17 +38,15 @@ pub(crate) fn build_clusters(files: &dyn Files, root: &Root, builder: &Builder) 
     }
 }
 
-/// Builds a root that the survey found; a folder of plain manifests as the controller applies it.
-///
-/// # Errors
-/// As [`Builder::build`].
+/// Builds a root. For a folder of plain manifests, the result has the objects that the controller applies.
+// RENAME: build_deployed_root
 pub(crate) fn built(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Built> {
     if root.kustomization.is_some() {
         return builder.build(files, &root.path, root.restrictor, Extent::Whole);
     }
     let mut manifests = Vec::new();
     for file in &root.manifests {
-        // Folders with a kustomization of their own are roots of their own.
+        // A subfolder with a kustomization is a separate root.
         if files.entry(file.as_str())? != Some(Entry::Folder) {
             manifests.push(file.clone());
         }

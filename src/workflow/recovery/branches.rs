@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Context as _;
 
-use super::base::placed;
+use super::placed;
 use crate::git::{Base, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::finding::Finding;

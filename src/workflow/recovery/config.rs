@@ -1,4 +1,4 @@
-//! `leeward.yaml`: as it was given, of a tree, or of the work tree if it is not committed.
+//! Reads `leeward.yaml` from a revision, from the work tree or from a file that the user names.
 
 use std::path::{Path, PathBuf};
 
@@ -11,29 +11,47 @@ use crate::kustomize::encoding;
 use crate::kustomize::files::Files as _;
 use crate::model::config::{self, Config};
 use crate::model::finding::Finding;
-use crate::model::shell::quoted;
+use crate::model::yaml;
 use crate::redact;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::files;
 
-/// Returns `leeward.yaml` as it was given, else that of the base, else an empty one.
-pub(super) fn config(
+/// A configuration file that replaces the `leeward.yaml` of the base.
+pub struct ConfigFile {
+    pub path: PathBuf,
+    pub config: Config,
+    /// Whether `plan` found the file in the work tree, without `--config`.
+    pub is_implicit: bool,
+}
+
+impl ConfigFile {
+    pub fn read(path: &Path) -> anyhow::Result<Self> {
+        let config = files::text(path, yaml::OWN_SIZE_MAX as u64, Hint::flag("--config", placeholder("FILE")))
+            .and_then(|text| Config::parse(&text))
+            .with_context(|| format!("failed to read config `{}`", path.display()))?;
+
+        Ok(Self { path: path.to_owned(), config, is_implicit: false })
+    }
+}
+
+/// Returns the request's configuration, else that of the base, else an empty one. Warns if uncommitted edits are ignored.
+pub(crate) fn load_config(
     repository: &Repository,
     tree: &Tree<'_>,
     request: &RecoveryRequest,
 ) -> anyhow::Result<(Config, Option<Finding>)> {
-    if let Some(config) = &request.config {
-        return Ok((config.clone(), None));
+    if let Some(file) = &request.config {
+        return Ok((file.config.clone(), None));
     }
-    let note = uncommitted_config(repository, tree)?.map(|path| {
-        let fact = "`leeward.yaml` has changes that are not committed, and this run does not use them";
-        Finding::warn("config-uncommitted", fact).hint(format!("--config {}", quoted(&path.to_string_lossy())))
+    let warning = uncommitted_config(repository, tree)?.map(|path| {
+        let message = "`leeward.yaml` has changes that are not committed, and this run does not use them";
+        Finding::warn("config-uncommitted", message).hint(Hint::flag("--config", path.display()))
     });
-    Ok((config_in(tree)?.unwrap_or_default(), note))
+    Ok((config_in(tree)?.unwrap_or_default(), warning))
 }
 
-/// Returns `leeward.yaml` of a tree.
-///
-/// # Errors
-/// Refuses one that cannot be used.
+/// Parses the `leeward.yaml` of a tree, if it has one.
+// RENAME: read_committed_config
 pub fn config_in(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
     let Some((name, text)) = config_text(tree)? else { return Ok(None) };
     Ok(Some(Config::parse(&text).with_context(|| format!("failed to read config `{name}`"))?))
@@ -44,8 +62,8 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
     match config_in(tree) {
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
-            let fact = redact::text(&format!("configured contexts are ignored: {error:#}"));
-            (Config::default(), Some(Finding::warn("context-ignored", fact)))
+            let message = redact::text(&format!("configured contexts are ignored: {error:#}"));
+            (Config::default(), Some(Finding::warn("context-ignored", message)))
         }
     }
 }
@@ -53,46 +71,49 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
 /// Returns the name and the text of `leeward.yaml` in a tree.
 ///
 /// # Errors
-/// Refuses a file that is not text, and a tree that has two.
+/// Refuses a file that is not text, and a tree with two configuration files.
 pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, String)>> {
-    let mut found = Vec::new();
+    let mut names = Vec::new();
     for name in config::FILES {
-        found.extend(tree.entry(name)?.map(|_| name));
+        if tree.entry(name)?.is_some() {
+            names.push(name);
+        }
     }
-    let name = match found.as_slice() {
+    let name = match names.as_slice() {
         [] => return Ok(None),
         [name] => *name,
         _ => {
-            return Err(refused(format!("there are two configs: `{}`", found.join("`, `")))
-                .hint("--config leeward.yaml")
+            return Err(refused(format!("there are two configs: `{}`", names.join("`, `")))
+                .hint(Hint::flag("--config", "leeward.yaml"))
                 .into());
         }
     };
     let bytes = tree.read(name)?;
-    let text = encoding::text(&bytes).map_err(|why| refused(format!("it is {why}")).hint("save it as UTF-8"));
+    let text = encoding::text(&bytes).map_err(|problem| refused(format!("it is {problem}")).hint("save it as UTF-8"));
     Ok(Some((name, text.with_context(|| format!("failed to read config `{name}`"))?.into_owned())))
 }
 
-/// Returns the path of a `leeward.yaml` in the work tree that is not committed or that the base lacks, as it is typed here.
+/// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing from the base.
 pub fn uncommitted_config(repository: &Repository, base: &Tree<'_>) -> anyhow::Result<Option<PathBuf>> {
-    let Some((name, path)) = own_config(repository) else { return Ok(None) };
-    let is_used = base.entry(name)?.is_some() && !repository.is_changed(name);
-    Ok(Some(path).filter(|_| !is_used))
+    let Some((name, path)) = find_work_tree_config(repository) else { return Ok(None) };
+    let is_committed = base.entry(name)?.is_some() && !repository.is_changed(name);
+    Ok(if is_committed { None } else { Some(path) })
 }
 
-/// Returns the path of the `leeward.yaml` in the work tree, as it is typed here, if it has a target.
-pub(super) fn own_config_with(repository: &Repository, target: &str) -> Option<PathBuf> {
-    let (_, path) = own_config(repository)?;
+/// Returns the path of the work tree's `leeward.yaml` if it defines `target`.
+pub(crate) fn work_tree_config_with_target(repository: &Repository, target: &str) -> Option<PathBuf> {
+    let (_, path) = find_work_tree_config(repository)?;
     let config = Config::parse(&std::fs::read_to_string(&path).ok()?).ok()?;
     config.targets.contains_key(target).then_some(path)
 }
 
-/// Returns the name of the `leeward.yaml` in the work tree, and its path as it is typed here.
-fn own_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
-    let top = repository.work_tree()?;
-    let name = config::FILES.into_iter().find(|name| top.join(name).is_file())?;
-    let here = Path::new(name);
-    let path = top.join(name);
-    let is_here = here.canonicalize().is_ok_and(|here| path.canonicalize().is_ok_and(|path| here == path));
-    Some((name, if is_here { here.to_owned() } else { path }))
+/// Returns the name and path of the work tree's `leeward.yaml`. The path is relative if it is in the current directory.
+fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
+    let work_tree = repository.work_tree()?;
+    let name = config::FILES.into_iter().find(|name| work_tree.join(name).is_file())?;
+    let relative = Path::new(name);
+    let path = work_tree.join(name);
+    let is_in_current_dir =
+        relative.canonicalize().is_ok_and(|relative| path.canonicalize().is_ok_and(|path| relative == path));
+    Some((name, if is_in_current_dir { relative.to_owned() } else { path }))
 }

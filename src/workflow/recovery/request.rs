@@ -1,56 +1,81 @@
-//! What a recovery is asked for: flags and the files that they name, resolved once. Made by commands; everything below
-//! depends on it and on Git alone.
+//! The input of a recovery. Settings that are `None` or empty are inferred from the repository.
 
-use crate::builder::Builder;
-use crate::cli::{IncidentArgs, RepositoryArgs, SelectionArgs, TargetArgs};
+use jiff::civil::Date;
+
+use super::config::ConfigFile;
+use super::selection::diagnosis::Diagnosis;
+use super::suggestions::RecoveryFlags;
 use crate::kubernetes::Access;
 use crate::kustomize::restrict::Restrictor;
-use crate::model::cluster::ClusterId;
-use crate::model::config::Config;
-use crate::model::shell::quoted;
+use crate::model::incident::{Action, Stage};
 use crate::model::target::Target;
 use crate::model::version::Version;
-use crate::redact;
+use crate::plan::Scope;
 use crate::render::overlay::ActivationMethod;
 use crate::report::VerdictReport;
+use crate::workflow::{BuildOptions, RepositoryOptions};
 
-use super::diagnosis::Diagnosis;
-
-/// What a recovery is asked for.
 pub struct RecoveryRequest {
-    /// The flags, of which the fields below resolve some.
-    pub repository: RepositoryArgs,
-    pub selection: SelectionArgs,
-    pub target: TargetArgs,
-    pub incident: IncidentArgs,
-    /// `leeward.yaml`, if it is not that of the base.
-    pub config: Option<Config>,
-    /// Who builds.
-    pub builder: Builder,
-    /// Which files a kustomization may read, whatever the controller allows.
+    pub repository: RepositoryOptions,
+    pub selection: SelectionOptions,
+    pub target: TargetOptions,
+    pub incident: IncidentOptions,
+    /// Replaces the `leeward.yaml` of the base.
+    pub config: Option<ConfigFile>,
+    pub build: BuildOptions,
+    /// Overrides the load restrictor of each root's controller.
     pub restrictor: Option<Restrictor>,
-    /// The version of the operator.
-    pub operator_version: Option<Version>,
-    /// The target, if flags describe it.
-    pub inline_target: Option<Target>,
-    /// What was diagnosed.
-    pub diagnosis: Option<Diagnosis>,
-    /// Saved verdicts, each with its file.
-    pub verdicts: Vec<(String, VerdictReport)>,
-    /// The cluster that is looked at for a Backup that succeeded.
-    pub cluster: Option<Access>,
-    /// The ways in which an overlay may take effect, in order.
+    /// Whether a folder of plain manifests may get a kustomization.
+    pub create_kustomization: bool,
+    /// The activation methods to try, in order.
     pub methods: &'static [ActivationMethod],
-    /// This run as a `propose` command without its clusters.
-    pub command: String,
-    /// This run as a `plan` command.
-    pub plan: String,
+    pub operator_version: Option<Version>,
+    pub diagnosis: Option<Diagnosis>,
+    pub verdicts: Vec<SavedVerdict>,
+    /// The API server on which to look for Backups.
+    pub access: Option<Access>,
+    /// The flags that repeat this request in a suggested command.
+    pub flags: RecoveryFlags,
 }
 
-impl RecoveryRequest {
-    /// Returns the `propose` command of this run for other clusters.
-    pub fn command_for<'a>(&self, clusters: impl IntoIterator<Item = &'a ClusterId>) -> String {
-        let flags = clusters.into_iter().map(|cluster| format!(" --cluster {}", quoted(&cluster.to_string())));
-        redact::text(&format!("{}{}", self.command, flags.collect::<String>()))
-    }
+/// The clusters and storages to recover.
+pub struct SelectionOptions {
+    /// Names of the form `[ROOT:][NAMESPACE/]NAME`.
+    pub clusters: Vec<String>,
+    /// Together with `storage`, selects all clusters on it, even if the incident has fewer so far.
+    pub all: bool,
+    pub exclude: Vec<String>,
+    /// The storage that failed, or that a planned move leaves.
+    pub storage: Option<String>,
+    pub scope: Scope,
+}
+
+/// The new destination or credentials of the backups.
+pub struct TargetOptions {
+    /// A target in `leeward.yaml`, an existing storage, or the name for `inline`.
+    pub name: Option<String>,
+    /// A target that the request itself defines.
+    pub inline: Option<Target>,
+    /// The Secret with the new keys.
+    pub credentials_secret: Option<String>,
+    pub key_expires: Option<Date>,
+    /// The number of backups that each moved schedule keeps.
+    pub retention: Option<u32>,
+}
+
+/// The incident to open or continue.
+pub struct IncidentOptions {
+    pub id: Option<String>,
+    pub action: Option<Action>,
+    pub stage: Stage,
+    pub reason: Option<String>,
+    /// The name of a Backup that succeeded, according to the user.
+    pub confirmed_backup: Option<String>,
+}
+
+/// A report that `verify --verdict-out` wrote.
+pub struct SavedVerdict {
+    /// The file's name, for messages.
+    pub file: String,
+    pub report: VerdictReport,
 }

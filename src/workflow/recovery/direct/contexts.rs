@@ -7,7 +7,7 @@ use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::kubernetes::Access;
 use crate::model::cluster::ClusterId;
-use crate::model::shell::quoted;
+use crate::suggestion::{Arguments, placeholder};
 
 /// Refuses a cluster whose context could be that of a cluster with the same name.
 ///
@@ -29,9 +29,9 @@ pub(super) fn check_context(
     });
     let Some(other) = conflict else { return Ok(()) };
 
-    let fact = format!(
+    let message = format!(
         "`{id}` and `{other}` have the same name, so each needs its own context: set `context` for both under `clusters` in \
          leeward.yaml, or select one"
     );
-    Err(refused(fact).hint(format!("--cluster {} --context NAME", quoted(&id.to_string()))))
+    Err(refused(message).hint(Arguments::new().flag("--cluster", id).flag("--context", placeholder("NAME"))))
 }

@@ -4,7 +4,8 @@ use std::path::Path;
 
 use crate::failure::{Failure, refused};
 use crate::model::object::ObjectId;
-use crate::model::shell::{kubectl_of, quoted};
+use crate::model::shell::kubectl_of;
+use crate::suggestion::quoted;
 
 /// The flags that select an API server.
 #[derive(Clone, Copy)]

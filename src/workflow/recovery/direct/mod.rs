@@ -14,7 +14,9 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use serde_json::json;
 
-use super::{Recovery, clusters, load_fleet};
+use super::Recovery;
+use super::base::fleet::load_fleet;
+use super::base::root::read_clusters;
 use crate::discovery::{self, Root, SurveyedTree};
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
@@ -25,11 +27,12 @@ use crate::model::yaml;
 use crate::plan::ClusterPlan;
 use crate::redact::{Redactor, secret_values};
 use crate::render::patch::patch;
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::sites::access_for;
 use contexts::check_context;
 use kubectl::Kubectl;
 use parents::Parents;
-use script::{Block, render_script};
+use script::{ScriptBlock, render_script};
 use suspension::Suspender;
 
 /// The inputs of the script besides the plan.
@@ -39,7 +42,7 @@ pub struct DirectOptions<'a> {
     /// The context of controllers that deploy to another API server.
     pub controller_context: Option<&'a str>,
     /// The command that brings the same change into Git.
-    pub propose: String,
+    pub propose: SuggestedCommand,
 }
 
 impl Recovery {
@@ -52,11 +55,11 @@ impl Recovery {
 
         let tree = repository.tree(&self.base.commit)?;
         let paths = tree.walk()?;
-        let surveyed = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let mut roots = surveyed.deployed()?;
+        let discovered = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let mut roots = discovered.deployed()?;
         roots.extend(self.roots.iter().map(|(root, _)| root.clone()));
 
-        let inventory = surveyed.inventory(&roots)?;
+        let inventory = discovered.inventory(&roots)?;
         let fleet = load_fleet(&tree, &self.builder, self.config.clone())?;
         let suspender = Suspender {
             parents: Parents::new(&tree, &roots, &inventory),
@@ -67,7 +70,8 @@ impl Recovery {
 
         let mut in_base = BTreeMap::new();
         for (root, built) in &self.roots {
-            in_base.extend(clusters(root, built)?.into_iter().map(|cluster| (cluster.id.clone(), (root, cluster))));
+            in_base
+                .extend(read_clusters(root, built)?.into_iter().map(|cluster| (cluster.id.clone(), (root, cluster))));
         }
 
         let changed = self.plan.clusters.iter().filter(|plan| !plan.effect.is_empty()).map(|plan| &plan.cluster.id);
@@ -79,7 +83,7 @@ impl Recovery {
             let id = &plan.cluster.id;
             let Some(access) = planned.get(id) else {
                 let notes = vec![format!("{id} is left out: Git already has its change.")];
-                blocks.push(Block { notes, ..Block::default() });
+                blocks.push(ScriptBlock { notes, ..ScriptBlock::default() });
                 continue;
             };
 
@@ -92,7 +96,7 @@ impl Recovery {
             blocks.push(write_block(plan, current, root, &access, &suspender)?);
         }
 
-        Ok(render_script(&blocks, &options.propose))
+        Ok(render_script(&blocks, &options.propose.to_string()))
     }
 
     fn check_changes_cluster(&self) -> Result<(), Failure> {
@@ -100,13 +104,13 @@ impl Recovery {
         let is_idle = self.plan.clusters.iter().all(|plan| plan.effect.is_empty());
 
         if stage == Stage::Cleanup || (stage == Stage::Failback && is_idle) {
-            let fact = format!("stage {} changes files, not the cluster", stage.word());
-            return Err(refused(fact).hint("leave out --direct"));
+            let message = format!("stage {} changes files, not the cluster", stage.word());
+            return Err(refused(message).hint("leave out --direct"));
         }
 
         if is_idle {
-            let fact = "the base already has this change: to patch a cluster that lacks it, plan on the commit before the merge";
-            return Err(refused(fact).hint("--base REV"));
+            let message = "the base already has this change: to patch a cluster that lacks it, plan on the commit before the merge";
+            return Err(refused(message).hint(Hint::flag("--base", placeholder("REV"))));
         }
 
         Ok(())
@@ -120,12 +124,12 @@ fn write_block(
     root: &Root,
     access: &Access,
     suspender: &Suspender<'_>,
-) -> anyhow::Result<Block> {
+) -> anyhow::Result<ScriptBlock> {
     let site = Kubectl { context: access.context.as_deref(), kubeconfig: access.kubeconfig.as_deref() };
     let mut object = current.carrier.object.clone();
     object.namespace = object.namespace.or_else(|| current.id.namespace.clone());
 
-    let mut block = Block { cluster: current.id.to_string(), ..Block::default() };
+    let mut block = ScriptBlock { cluster: current.id.to_string(), ..ScriptBlock::default() };
     block.notes.push(format!("{}: stop the controller, then patch the cluster if it has the old values.", current.id));
     if site.context.is_none() {
         block.notes.push("These commands use the current context. To name one, plan with --context NAME.".to_owned());
@@ -151,8 +155,8 @@ fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
 
     let redactor = Redactor::new(secret_values(&steps).into_iter().chain(secret_values(&plan.desired.value)));
     if redactor.text(&text) != text {
-        let fact = format!("a value of the change of `{name}` may be a secret, which leeward does not print");
-        return Err(refused(fact).hint("leave out --direct").into());
+        let message = format!("a value of the change of `{name}` may be a secret, which leeward does not print");
+        return Err(refused(message).hint("leave out --direct").into());
     }
 
     Ok(text)

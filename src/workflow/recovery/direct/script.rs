@@ -4,11 +4,12 @@
 
 use std::collections::HashSet;
 
-use crate::model::shell::{comment, quoted};
+use crate::model::shell::comment;
+use crate::suggestion::quoted;
 
 /// The steps for one cluster.
 #[derive(Default)]
-pub(super) struct Block {
+pub(super) struct ScriptBlock {
     /// The cluster with its root.
     pub cluster: String,
     /// Comments above the commands.
@@ -22,7 +23,7 @@ pub(super) struct Block {
 }
 
 /// Returns the lines of the script. A failure ends the block of one cluster and sets the exit status.
-pub(super) fn render_script(blocks: &[Block], propose: &str) -> Vec<String> {
+pub(super) fn render_script(blocks: &[ScriptBlock], propose: &str) -> Vec<String> {
     let mut lines = vec!["leeward_failed=".to_owned()];
 
     for block in blocks {

@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 use super::kubectl::Kubectl;
 use super::parents::Parents;
 use super::reconciler::{ARGO_SKIP_RECONCILE, FIELD_MANAGER, FLUX_RECONCILE, Reconciler, source_paths};
-use super::script::Block;
+use super::script::ScriptBlock;
 use crate::discovery::{Installation, Inventory, Root};
 use crate::failure::{Failure, refused};
 use crate::model::object::ObjectId;
+use crate::suggestion::{Hint, placeholder};
 
 /// Writes the commands that keep controllers from reverting a patch.
 pub(super) struct Suspender<'a> {
@@ -32,7 +33,7 @@ impl<'a> Suspender<'a> {
     /// Adds the checks and suspensions that have to succeed before `cluster` is patched.
     pub(super) fn add_commands(
         &self,
-        block: &mut Block,
+        block: &mut ScriptBlock,
         root: &Root,
         cluster: &ObjectId,
         site: Kubectl<'_>,
@@ -40,8 +41,8 @@ impl<'a> Suspender<'a> {
         let installations = self.inventory.installations(&root.path);
         let sites: BTreeSet<_> = installations.iter().map(|installation| &installation.site).collect();
         if sites.len() > 1 || installations.iter().any(|installation| installation.is_template) {
-            let fact = format!("`{}` is deployed to several sites, and the script would change only one", root.path);
-            return Err(refused(fact).hint("leave out --direct"));
+            let message = format!("`{}` is deployed to several sites, and the script would change only one", root.path);
+            return Err(refused(message).hint("leave out --direct"));
         }
 
         if installations.is_empty() || installations.iter().any(|installation| installation.is_generated) {
@@ -85,8 +86,8 @@ impl<'a> Suspender<'a> {
         while let Some((installation, is_child_remote)) = pending.pop_front() {
             let owner = &installation.owner;
             if installation.is_generated || (is_child_remote && owner.deploys_remotely()) {
-                let fact = format!("`{}` would undo the suspension, and the script cannot suspend it", owner.object);
-                return Err(refused(fact).hint("leave out --direct"));
+                let message = format!("`{}` would undo the suspension, and the script cannot suspend it", owner.object);
+                return Err(refused(message).hint("leave out --direct"));
             }
 
             let reconciler = self.parents.resolve(installation);
@@ -103,15 +104,15 @@ impl<'a> Suspender<'a> {
 
     fn remote_context(&self, id: &ObjectId) -> Result<&'a str, Failure> {
         self.controller_context.ok_or_else(|| {
-            let fact = format!("`{id}` is on another API server than the database, and its context is not known");
-            refused(fact).hint("--controller-context NAME")
+            let message = format!("`{id}` is on another API server than the database, and its context is not known");
+            refused(message).hint(Hint::flag("--controller-context", placeholder("NAME")))
         })
     }
 
     /// Protects the cluster object itself from Flux. Argo CD has no such switch, so the user has to suspend it.
     fn add_for_unknown_controller(
         &self,
-        block: &mut Block,
+        block: &mut ScriptBlock,
         cluster: &ObjectId,
         site: Kubectl<'_>,
     ) -> Result<(), Failure> {

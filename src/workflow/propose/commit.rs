@@ -1,0 +1,108 @@
+//! Commits the files of a recovery. If the commit also contains other people's changes, its tree is proven again first.
+
+use anyhow::Context as _;
+use jiff::Timestamp;
+
+use super::PushOptions;
+use super::message::commit_message;
+use crate::failure::{Failure, refused};
+use crate::git::{Commit, Draft, Outcome, Remote, Repository, Signing};
+use crate::report::ProposalLine;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::forges::{connect, project};
+use crate::workflow::recovery::{Recovery, RecoveryRequest};
+
+/// How the commit is going to reach the base.
+#[derive(Clone, Copy)]
+pub(super) enum CommitMode<'a> {
+    /// Through a branch that is not pushed yet.
+    Local,
+    /// Through a branch on a remote, which a reviewer merges.
+    RemoteBranch { remote: &'a Remote<'a>, push: &'a PushOptions },
+    /// By a push to the base branch itself.
+    Direct,
+}
+
+pub(super) struct CommittedRecovery {
+    pub proposal: ProposalLine,
+    /// `None` if the base already has the change.
+    pub commit: Option<Commit>,
+}
+
+pub(super) fn proposal_branch(recovery: &Recovery) -> String {
+    format!("leeward/{}/{}", recovery.plan.incident.as_str(), recovery.plan.stage.word())
+}
+
+/// Commits a recovery, unless it is already proposed or merged. Returns `None` if its plan is refused.
+///
+/// # Errors
+/// Refuses to change a branch that another proposal builds on, and to commit a tree that differs from the plan.
+pub(super) fn commit_recovery(
+    repository: &Repository,
+    recovery: &Recovery,
+    request: &RecoveryRequest,
+    mode: CommitMode<'_>,
+    signing: Signing,
+    now: Timestamp,
+) -> anyhow::Result<Option<CommittedRecovery>> {
+    let Some(proven) = &recovery.proven else { return Ok(None) };
+    let branch = proposal_branch(recovery);
+    if proven.changes.is_empty() {
+        let proposal = describe_proposal("in the base already:", &recovery.base.commit, &recovery.base.name);
+        return Ok(Some(CommittedRecovery { proposal, commit: None }));
+    }
+    let incident = recovery.plan.incident.as_str();
+    let draft = Draft { base: &recovery.base.commit, branch: &branch, changes: &proven.changes, incident };
+    let prepared = match mode {
+        CommitMode::Local | CommitMode::RemoteBranch { .. } => repository.prepare(&draft),
+        CommitMode::Direct => repository.prepare_fresh(&draft),
+    };
+    let prepared = prepared.with_context(|| format!("failed to prepare `{branch}`"))?;
+    match prepared.outcome() {
+        Outcome::AlreadyProposed(commit) => {
+            if prepared.is_shared() {
+                recovery.prove_branch(prepared.files(), commit, true)?;
+            }
+            let proposal = describe_proposal("already proposed:", commit, &repository.name_with(&branch, commit)?);
+            Ok(Some(CommittedRecovery { proposal, commit: Some(commit.clone()) }))
+        }
+        outcome => {
+            if let (CommitMode::RemoteBranch { remote, push }, Outcome::Merge { .. }) = (mode, outcome) {
+                check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
+            }
+            if let Outcome::FastForward { tip } | Outcome::Merge { tip, .. } = outcome {
+                recovery.prove_again(prepared.files(), tip, request)?;
+            }
+            let commit = repository.commit(prepared, &commit_message(recovery), now, signing)?;
+            let proposal = describe_proposal("committed", &commit, &branch);
+            Ok(Some(CommittedRecovery { proposal, commit: Some(commit) }))
+        }
+    }
+}
+
+/// Refuses to merge `base` into a branch whose open pull request targets another base, because the pull request would
+/// then contain all of `base`. Errors of the forge are ignored here; updating the pull request reports them later.
+fn check_pull_request_base(remote: &Remote<'_>, push: &PushOptions, branch: &str, base: &str) -> Result<(), Failure> {
+    let Some(options) = &push.pull_request else { return Ok(()) };
+
+    let base = remote.bare(base);
+    let forge = project(remote, options.forge).and_then(|project| connect(project, push.timeout.as_secs()));
+    let open = forge.ok().and_then(|forge| forge.open_pull(branch).ok().flatten());
+    let Some(pull) = open.filter(|pull| pull.base != base) else { return Ok(()) };
+
+    let message =
+        format!("the open pull request {} of `{branch}` goes to `{}`, not to `{base}`", pull.number, pull.base);
+    Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
+}
+
+fn describe_proposal(outcome: &str, commit: &Commit, branch: &str) -> ProposalLine {
+    ProposalLine {
+        outcome: outcome.to_owned(),
+        commit: commit.id.clone(),
+        branch: branch.to_owned(),
+        pushed: None,
+        remote: None,
+        pull_request: None,
+        compare_url: None,
+    }
+}

@@ -1,0 +1,150 @@
+//! Opens or updates the pull request of a pushed proposal.
+//!
+//! A closed pull request stays closed unless the user asks to reopen it. If the forge fails, the branch stays pushed.
+
+use super::commit::proposal_branch;
+use super::{PullRequestOptions, PushOptions};
+use crate::forge::{Did, Draft, Forge, Kept, Marker, Past, State};
+use crate::git::{Remote, Repository};
+use crate::kubernetes::Access;
+use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::errors::causes;
+use crate::workflow::forges::{connect, project, pull_line};
+use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
+use crate::workflow::recovery::{Recovery, RecoveryRequest, pull_request_follow_up};
+
+pub(super) struct PullRequestUpdate<'a> {
+    pub repository: &'a Repository,
+    pub remote: &'a Remote<'a>,
+    pub request: &'a RecoveryRequest,
+    pub push: &'a PushOptions,
+    pub options: &'a PullRequestOptions,
+    pub recovery: &'a Recovery,
+    pub report: &'a PlanReport,
+    /// Whether this run pushed a new commit.
+    pub has_moved_branch: bool,
+}
+
+impl PullRequestUpdate<'_> {
+    /// Opens or updates the pull request and returns its state. If the base already has the change, only looks it up.
+    ///
+    /// Records the pull request in `proposal`, or after an error the URL at which the user can open it.
+    pub(super) fn apply(&self, proposal: &mut ProposalLine, notes: &mut Vec<String>) -> anyhow::Result<Option<State>> {
+        let branch = proposal_branch(self.recovery);
+        let base = self.remote.bare(&self.recovery.base.name);
+        let is_merged = self.report.files.is_empty();
+
+        let project = project(self.remote, self.options.forge);
+        if !is_merged {
+            match &project {
+                Ok(project) => proposal.compare_url = Some(project.compare_url(base, &branch)),
+                Err(_) => notes
+                    .push(format!("`{branch}` is on `{}`; open the pull request there by hand", self.remote.name())),
+            }
+        }
+
+        let forge = connect(project?, self.push.timeout.as_secs())?;
+        let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
+        if is_merged {
+            let pull = forge.find(&branch, base, &marker)?;
+            proposal.pull_request = pull.as_ref().map(|pull| pull_line(pull, Did::Nothing));
+            return Ok(pull.map(|pull| pull.state));
+        }
+
+        // After a merge, another pull request is needed if there is a new commit or if the merge was reverted.
+        let content = self.build_content(&forge, base, notes);
+        let reopen = self.options.reopen;
+        let mut updated = forge.keep(&content, &marker, Past { reopen, open_another: self.has_moved_branch })?;
+        if let State::Merged { commit } = &updated.pull.state
+            && self.is_reverted(commit.as_deref(), base)?
+        {
+            updated = forge.keep(&content, &marker, Past { reopen, open_another: true })?;
+        }
+
+        notes.extend(collect_notes(&updated));
+        proposal.pull_request = Some(pull_line(&updated.pull, updated.did));
+        proposal.compare_url = None;
+        Ok(Some(updated.pull.state))
+    }
+
+    /// Returns whether a merge happened before planning. The base lacked the change then, so the merge was reverted.
+    fn is_reverted(&self, merge_commit: Option<&str>, base: &str) -> anyhow::Result<bool> {
+        let planned_on = &self.recovery.base.commit;
+        let contains_merge = match merge_commit {
+            Some(merge) => self.repository.has_below(planned_on, merge)?,
+            None => false,
+        };
+
+        Ok(contains_merge || self.remote.is_at(base, planned_on)?)
+    }
+
+    fn build_content(&self, forge: &Forge, base: &str, notes: &mut Vec<String>) -> Draft {
+        let follow_up = pull_request_follow_up(self.recovery, self.request);
+        let preview = self.build_preview().unwrap_or_else(|error| {
+            notes.push(format!("the pull request has no preview: {}", causes(&error).join(": ")));
+            None
+        });
+
+        // Only a repeated run has this finding, and repeating a run must not change the text.
+        let mut report = self.report.clone();
+        report.findings.retain(|finding| finding.id != "incident-continued");
+
+        let mut labels = vec!["leeward".to_owned(), format!("leeward/{}", self.recovery.plan.stage.word())];
+        labels.extend_from_slice(&self.options.labels);
+
+        Draft {
+            title: pull_title(&report),
+            body: pull_body(&report, preview.as_ref(), &follow_up, forge.body_room()),
+            head: proposal_branch(self.recovery),
+            base: base.to_owned(),
+            labels,
+            reviewers: self.options.reviewers.clone(),
+            is_draft: self.options.is_draft,
+            is_moved: self.has_moved_branch,
+        }
+    }
+
+    /// Previews the merge, if the request names an API server or saved live objects.
+    fn build_preview(&self) -> anyhow::Result<Option<PreviewReport>> {
+        let request = self.request;
+        if self.push.live_files.is_empty() && request.access.is_none() {
+            return Ok(None);
+        }
+
+        let preview_request = PreviewRequest {
+            repository: RepositoryOptions {
+                path: request.repository.path.clone(),
+                base: Some(self.recovery.base.name.clone()),
+            },
+            head: self.report.proposal.as_ref().map(|proposal| proposal.commit.clone()),
+            clusters: Vec::new(),
+            restrictor: request.restrictor,
+            build: request.build,
+            live: LiveOptions {
+                files: self.push.live_files.clone(),
+                access: request.access.clone().unwrap_or_else(|| Access::named(None, None, request.build.timeout)),
+                operator_version: request.operator_version.map(|version| version.to_string()),
+                ..LiveOptions::default()
+            },
+        };
+        Ok(Some(preview::run(self.repository, &preview_request)?.report))
+    }
+}
+
+/// Explains why a pull request was not updated, and lists the optional steps that failed.
+fn collect_notes(updated: &Kept) -> Vec<String> {
+    let number = updated.pull.number;
+    let state_note = match &updated.pull.state {
+        State::Closed => Some(format!("pull request {number} was closed; --reopen opens it again")),
+        State::Open | State::Draft if !updated.pull.is_ours => {
+            Some(format!("pull request {number} belongs to somebody else, so its text did not change"))
+        }
+        _ => None,
+    };
+    let warnings = updated.remarks.iter().map(|failure| match &failure.hint {
+        Some(hint) => format!("{} ({hint})", failure.fact),
+        None => failure.fact.clone(),
+    });
+    state_note.into_iter().chain(warnings).collect()
+}

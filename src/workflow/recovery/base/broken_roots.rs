@@ -1,0 +1,86 @@
+//! Reports roots that cannot be read. They are skipped, so that one broken root does not block the recovery of others.
+
+use memchr::memmem;
+
+use super::BaseState;
+use crate::discovery::{self, Root};
+use crate::failure::{Failure, hint_of, kind_of};
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::redact;
+use crate::workflow::recovery::selection::clusters::SelectedCluster;
+
+/// A root that cannot be read.
+pub(crate) struct BrokenRoot {
+    pub root: Root,
+    pub error: anyhow::Error,
+}
+
+impl BrokenRoot {
+    /// Flattens and redacts the error.
+    pub(crate) fn failure(&self) -> Failure {
+        let message = redact::text(&format!("{:#}", self.error));
+        Failure { kind: kind_of(&self.error), fact: message, hint: hint_of(&self.error).cloned() }
+    }
+}
+
+impl BaseState<'_> {
+    /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be listed.
+    pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
+        let name = cluster.rsplit(['/', ':']).next().unwrap_or(cluster);
+        let has_unknown_files = |broken: &&BrokenRoot| discovery::closure(self.files, &broken.root.path).is_err();
+        let mentioning = self.broken.iter().find(|broken| self.mentions(&broken.root, &[name]));
+        mentioning.or_else(|| self.broken.iter().find(has_unknown_files))
+    }
+
+    /// Returns a finding for each skipped root. It is a warning if the root's files mention the failed storage.
+    pub(crate) fn describe_broken_roots(&self, broken: &[BrokenRoot], selected: &[SelectedCluster]) -> Vec<Finding> {
+        let mut words: Vec<String> = selected.iter().map(|selected_cluster| selected_cluster.storage.clone()).collect();
+        let endpoints = selected.iter().filter_map(|selected_cluster| {
+            self.cluster(&selected_cluster.id)?
+                .backup
+                .storages
+                .get(&selected_cluster.storage)?
+                .text("endpointUrl")
+                .map(str::to_owned)
+        });
+        words.extend(endpoints);
+        words.sort();
+        words.dedup();
+        let words: Vec<&str> = words.iter().map(String::as_str).collect();
+        let describe = |broken: &BrokenRoot| {
+            let Failure { fact: message, hint, .. } = broken.failure();
+            let root = &broken.root.path;
+            let finding = if self.mentions(&broken.root, &words) {
+                let message = format!("`{root}` is left out, and its files name the storage that failed: {message}");
+                Finding::warn("root-unbuildable", message)
+            } else {
+                Finding::note("root-unbuildable", format!("`{root}` is left out: {message}"))
+            };
+            Finding { hint, ..finding }
+        };
+        broken.iter().map(describe).collect()
+    }
+
+    /// Returns whether any file that a root reads contains one of `words`.
+    fn mentions(&self, root: &Root, words: &[&str]) -> bool {
+        let contains_any = |file: &RepoPath| {
+            let Ok(bytes) = discovery::read(self.files, file) else { return false };
+            words.iter().any(|word| contains_word(&bytes, word))
+        };
+        if let Ok(files) = discovery::closure(self.files, &root.path) {
+            return files.iter().any(contains_any);
+        }
+        // The root's inputs cannot be listed, so search its whole folder.
+        let paths = self.paths.iter().filter_map(|(path, _)| RepoPath::parse(path).ok());
+        paths.filter(|path| path.is_in(&root.path)).any(|path| contains_any(&path))
+    }
+}
+
+/// Returns whether `word` occurs in `text` other than as a part of a longer word.
+fn contains_word(text: &[u8], word: &str) -> bool {
+    memmem::find_iter(text, word).any(|start| {
+        let neighbours = [text[..start].last(), text.get(start + word.len())];
+        !neighbours.into_iter().flatten().any(u8::is_ascii_alphanumeric)
+    })
+}

@@ -1,0 +1,156 @@
+//! Loads the base: discovers its roots, builds them in parallel, and reads its configuration and incidents.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+
+use super::broken_roots::BrokenRoot;
+use super::incidents::parse_incidents;
+use super::readers::ReaderIndex;
+use super::root::LoadedRoot;
+use super::{BaseState, BuiltRoot};
+use crate::builder::Builder;
+use crate::discovery::{self, CreatedKustomization, Root, Survey, SurveyedTree};
+use crate::git::{Base, Repository, Tree};
+use crate::kustomize::files::Entry;
+use crate::model::path::RepoPath;
+use crate::workflow::recovery::branches;
+use crate::workflow::recovery::changes::FileChanges;
+use crate::workflow::recovery::config::load_config;
+use crate::workflow::recovery::parallel::map_in_parallel;
+use crate::workflow::recovery::request::RecoveryRequest;
+
+impl<'a> BaseState<'a> {
+    /// Discovers and builds the roots of the base.
+    pub(crate) fn read(
+        repository: &'a Repository,
+        base: &'a Base,
+        tree: &'a Tree<'_>,
+        request: &'a RecoveryRequest,
+        builder: &'a Builder,
+    ) -> anyhow::Result<Self> {
+        let paths = tree.walk()?;
+        let remotes = tree.remote_addresses()?;
+        let (config, config_warning) = load_config(repository, tree, request)?;
+
+        let discovered = SurveyedTree::read(tree, &paths, &remotes)?;
+        let deployed = discovered.deployed()?;
+        let named = named_roots(request);
+        let Survey { roots, mut findings, incidents } = match &named {
+            Some(named) => discover_named_roots(&discovered, tree, &paths, &deployed, named)?,
+            None => discovered.survey()?,
+        };
+        for root in &roots {
+            if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
+                findings.extend(created.check_complete(&discovered)?);
+            }
+        }
+        let inventory = discovered.inventory(&roots)?;
+        // Free the text of all kustomizations before the builds start.
+        drop(discovered);
+
+        let (incidents, warnings) = parse_incidents(&incidents, &roots)?;
+        let mut state = Self {
+            request,
+            builder,
+            repository,
+            base,
+            files: tree,
+            readers: ReaderIndex::index(tree, &paths)?,
+            paths,
+            config,
+            roots: BTreeMap::new(),
+            clusters: Vec::new(),
+            short_name_counts: HashMap::new(),
+            has_all_roots: named.is_none(),
+            incidents,
+            branches: branches::read(repository, base, request.incident.id.as_deref())?,
+            target: request.target.name.clone(),
+            findings: findings.into_iter().chain(config_warning).chain(warnings).collect(),
+            deployed,
+            inventory,
+            unset_variables: Vec::new(),
+            broken: Vec::new(),
+            created: FileChanges::new(),
+        };
+        state.build_roots(roots)?;
+        state.findings.extend(state.find_unused_contexts());
+        Ok(state)
+    }
+
+    /// Builds the roots and adds their clusters.
+    fn build_roots(&mut self, mut roots: Vec<Root>) -> anyhow::Result<()> {
+        let Self { request, repository, base, builder, .. } = *self;
+        let creates_kustomization = request.create_kustomization;
+        let root_paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
+        for root in &mut roots {
+            root.restrictor = request.restrictor.unwrap_or(root.restrictor);
+            // A root inside a folder of plain manifests is part of it only if the folder gets a kustomization.
+            root.manifests.retain(|path| creates_kustomization || !root_paths.contains(path));
+        }
+        let results = map_in_parallel(repository, base, builder, &roots, |tree, builder, roots| {
+            roots.iter().map(|root| LoadedRoot::load(tree, builder, root.clone())).collect()
+        });
+        let mut included: BTreeSet<RepoPath> = BTreeSet::new();
+        for (root, result) in roots.into_iter().zip(results?) {
+            // A kustomization that is created for the folder around it includes this one.
+            if creates_kustomization && self.has_all_roots && included.contains(&root.path) {
+                continue;
+            }
+            match result.or_else(|error| self.load_with_stale_overlays(&root).ok_or(error)) {
+                Ok(loaded) => {
+                    if loaded.conversion_refusal.is_none() {
+                        included.extend(root.manifests);
+                    }
+                    self.add_root(loaded);
+                }
+                Err(error) => self.broken.push(BrokenRoot { root, error }),
+            }
+        }
+        // A broken root is skipped, unless the user named it or no other root has a cluster.
+        if !self.broken.is_empty() && (!self.has_all_roots || self.clusters.is_empty()) {
+            let error = self.broken.swap_remove(0).error;
+            return Err(error.context(format!("failed to read the clusters of {}", base.name)));
+        }
+        Ok(())
+    }
+
+    fn add_root(&mut self, loaded: LoadedRoot) {
+        let LoadedRoot { root, built, clusters, created, conversion_refusal, unset_variables } = loaded;
+        self.unset_variables.extend(unset_variables);
+        for cluster in &clusters {
+            *self.short_name_counts.entry(cluster.id.short()).or_default() += 1;
+        }
+
+        let first = self.clusters.len();
+        self.clusters.extend(clusters);
+        self.created.extend(created);
+        let clusters = first..self.clusters.len();
+        self.roots.insert(root.path.clone(), BuiltRoot { root, built, clusters, conversion_refusal });
+    }
+}
+
+/// Returns the named roots, if every cluster is named with its root.
+fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
+    let named: Option<Vec<&str>> =
+        request.selection.clusters.iter().map(|text| text.split_once(':').map(|(root, _)| root)).collect();
+    named.filter(|named| !named.is_empty())
+}
+
+fn discover_named_roots(
+    discovered: &SurveyedTree<'_>,
+    tree: &Tree<'_>,
+    paths: &[(String, Entry)],
+    deployed: &[Root],
+    named: &[&str],
+) -> anyhow::Result<Survey> {
+    let mut roots: Vec<Root> = Vec::new();
+    for path in named {
+        let path = RepoPath::parse(path)?;
+        if !roots.iter().any(|root| root.path == path) {
+            roots.push(match deployed.iter().find(|root| root.path == path) {
+                Some(root) => root.clone(),
+                None => discovered.named_root(&path)?,
+            });
+        }
+    }
+    Ok(Survey { roots, findings: Vec::new(), incidents: discovery::incidents(tree, paths)? })
+}

@@ -1,0 +1,26 @@
+//! The warning about an overlay that is not in the folder that it was written for.
+
+use crate::discovery::IncidentFile;
+use crate::model::finding::Finding;
+use crate::model::incident::Incident;
+
+/// Says that leeward ignores the incident, and what happens if kustomize still applies its overlay.
+pub fn describe_misplaced(file: &IncidentFile, incident: &Incident) -> Finding {
+    let IncidentFile { path, root, .. } = file;
+    let original = incident.cluster.id().root;
+    if original == *root {
+        let message = format!("`{path}` is ignored: it names a different root or incident than its folder");
+        return Finding::warn("incident-strange", message);
+    }
+
+    let message = format!(
+        "`{path}` is ignored: it was written for `{original}`. If `{root}` is a copy that includes this overlay, both \
+         clusters write to the same folders: backups can overwrite each other, and mixed binlogs break point-in-time recovery"
+    );
+    let hint = format!(
+        "in a copy, delete `{}` and its entry in the kustomization of `{root}`, then propose a recovery for that cluster; \
+         if the root was renamed, correct `cluster.root` in the file",
+        path.parent()
+    );
+    Finding::warn("incident-strange", message).hint(hint)
+}

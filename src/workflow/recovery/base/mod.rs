@@ -1,0 +1,156 @@
+//! The base: the Git revision that a recovery starts from, with its roots built and its clusters and incidents read.
+
+pub(super) mod broken_roots;
+pub(super) mod fleet;
+pub(super) mod incidents;
+pub(super) mod instances;
+mod load;
+pub(super) mod misplaced_overlay;
+mod readers;
+pub(super) mod root;
+mod stale_overlay;
+pub(super) mod without_incident;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Range;
+
+use anyhow::Context as _;
+
+use super::branches::Branches;
+use super::changes::FileChanges;
+use super::request::RecoveryRequest;
+use crate::builder::{Builder, Built};
+use crate::discovery::{self, Inventory, Root};
+use crate::failure::Failure;
+use crate::git::{Base, Repository};
+use crate::kustomize::files::{Entry, Files};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::config::Config;
+use crate::model::finding::Finding;
+use crate::model::incident::FoundIncident;
+use crate::model::path::RepoPath;
+use broken_roots::BrokenRoot;
+use readers::ReaderIndex;
+
+/// A root and its build output.
+pub(crate) struct BuiltRoot {
+    pub root: Root,
+    pub built: Built,
+    /// The positions of its clusters in [`BaseState::clusters`].
+    clusters: Range<usize>,
+    /// Why this plain folder cannot get a kustomization. `built` then covers only the files with clusters.
+    conversion_refusal: Option<Failure>,
+}
+
+/// Everything that a recovery reads from the base.
+pub(crate) struct BaseState<'a> {
+    pub request: &'a RecoveryRequest,
+    pub builder: &'a Builder,
+    pub repository: &'a Repository,
+    pub base: &'a Base,
+    /// The files of the base.
+    pub files: &'a dyn Files,
+    /// Every path of the base.
+    pub paths: Vec<(String, Entry)>,
+    pub readers: ReaderIndex,
+    /// `leeward.yaml`.
+    pub config: Config,
+    /// The roots that were built.
+    pub roots: BTreeMap<RepoPath, BuiltRoot>,
+    /// All clusters, grouped by root.
+    pub clusters: Vec<Cluster>,
+    /// The number of clusters with each `namespace/name`.
+    short_name_counts: HashMap<String, usize>,
+    /// False if only the roots named by `--cluster ROOT:NAME` were read.
+    pub has_all_roots: bool,
+    /// The incidents in the base, sorted by folder.
+    pub incidents: Vec<FoundIncident>,
+    /// The proposals on leeward's branches.
+    pub branches: Branches,
+    /// The name of the target, as requested or inferred.
+    pub target: Option<String>,
+    /// The findings of discovery.
+    pub findings: Vec<Finding>,
+    /// The roots that a Flux or Argo CD object in this repository deploys, sorted by path.
+    pub deployed: Vec<Root>,
+    /// The installations of each root, and the clusters outside all roots.
+    pub inventory: Inventory,
+    /// A warning for each root that uses a Flux variable without a value.
+    pub unset_variables: Vec<(RepoPath, Finding)>,
+    /// The roots that are skipped because they cannot be read.
+    pub broken: Vec<BrokenRoot>,
+    /// The generated kustomizations for folders of plain manifests.
+    pub created: FileChanges,
+}
+
+impl BaseState<'_> {
+    pub(crate) fn root(&self, path: &RepoPath) -> anyhow::Result<&BuiltRoot> {
+        self.roots.get(path).with_context(|| format!("`{path}` is not a root of the base"))
+    }
+
+    pub(crate) fn clusters_of(&self, root: &RepoPath) -> &[Cluster] {
+        self.roots.get(root).map(|root| &self.clusters[root.clusters.clone()]).unwrap_or_default()
+    }
+
+    pub(crate) fn cluster(&self, id: &ClusterId) -> Option<&Cluster> {
+        self.clusters_of(&id.root).iter().find(|cluster| cluster.id == *id)
+    }
+
+    /// Returns the incidents that the base has for a cluster.
+    pub(crate) fn incidents_of(&self, cluster: &ClusterId) -> Vec<&FoundIncident> {
+        let folder = format!("{}/recovery/", cluster.root.as_str()).trim_start_matches('/').to_owned();
+        let first = self.incidents.partition_point(|found| *found.folder.as_str() < *folder);
+        let in_root = self.incidents[first..].iter().take_while(|overlay| overlay.folder.as_str().starts_with(&folder));
+        in_root.filter(|overlay| overlay.incident.cluster.names(cluster)).collect()
+    }
+
+    /// Returns the refusal for a plain folder for which a kustomization cannot be created, or was not requested.
+    pub(crate) fn missing_kustomization_error(&self, root: &RepoPath) -> Option<Failure> {
+        let BuiltRoot { root, conversion_refusal, .. } = self.roots.get(root)?;
+        if conversion_refusal.is_some() {
+            return conversion_refusal.clone();
+        }
+
+        let is_created = root.kustomization.as_ref().is_some_and(|file| self.created.contains_key(file));
+        if is_created && !self.request.create_kustomization {
+            Root { kustomization: None, ..root.clone() }.refusal()
+        } else {
+            None
+        }
+    }
+
+    /// Returns the kustomization file of a root.
+    pub(crate) fn kustomization(&self, root: &RepoPath) -> anyhow::Result<RepoPath> {
+        let file = match self.roots.get(root).and_then(|built| built.root.kustomization.clone()) {
+            Some(file) => file,
+            None => discovery::kustomization::in_folder(self.files, root)?
+                .with_context(|| format!("`{root}` has no kustomization"))?,
+        };
+
+        // If the file is a symbolic link, edits have to go to its target.
+        Ok(discovery::resolve(self.files, &file)?.map_or(file, |resolved| resolved.real))
+    }
+
+    /// Removes the changes that equal the base, and returns the original content of the remaining files.
+    pub(crate) fn drop_unchanged(&self, changes: &mut FileChanges) -> anyhow::Result<BTreeMap<RepoPath, Vec<u8>>> {
+        let mut before = BTreeMap::new();
+        for path in changes.keys() {
+            if let Some(Entry::File { .. }) = self.files.entry(path.as_str())? {
+                before.insert(path.clone(), self.files.read(path.as_str())?.to_vec());
+            }
+        }
+        changes.retain(|path, bytes| bytes.as_ref() != before.get(path));
+        before.retain(|path, _| changes.contains_key(path));
+        Ok(before)
+    }
+
+    pub(crate) fn clusters_except(&self, excluded: &BTreeSet<ClusterId>) -> Vec<Cluster> {
+        self.clusters.iter().filter(|cluster| !excluded.contains(&cluster.id)).cloned().collect()
+    }
+
+    /// Returns `namespace/name`, prefixed with the root if that is ambiguous.
+    pub(crate) fn display_name(&self, id: &ClusterId) -> String {
+        let short = id.short();
+        if self.short_name_counts.get(&short).is_some_and(|count| *count > 1) { id.to_string() } else { short }
+    }
+}

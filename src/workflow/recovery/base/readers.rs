@@ -1,0 +1,86 @@
+//! An index of the kustomizations that read each file. It finds the roots that a change affects without building them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::discovery::kustomization::{Kustomization, NAMES};
+use crate::discovery::{PathKind, resolve};
+use crate::kustomize::files::{Entry, Files};
+use crate::model::path::RepoPath;
+
+/// The reverse dependencies of every path that a kustomization refers to.
+#[derive(Debug, Default)]
+pub(crate) struct ReaderIndex {
+    /// For each path, the folders whose kustomizations refer to it directly.
+    by_path: BTreeMap<RepoPath, BTreeSet<RepoPath>>,
+    /// Components and included kustomizations. They are not roots, unless a controller deploys them directly.
+    included: BTreeSet<RepoPath>,
+}
+
+impl ReaderIndex {
+    /// Indexes all kustomizations. Skips those that cannot be parsed, since they cannot be built either.
+    pub(crate) fn index(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Self> {
+        let has_links = paths.iter().any(|(_, entry)| matches!(entry, Entry::Link { .. }));
+        let mut readers = Self::default();
+        for (path, _) in paths {
+            let Ok(file) = RepoPath::parse(path) else { continue };
+            if !NAMES.contains(&file.name()) {
+                continue;
+            }
+            let Ok(Some(found)) = resolve(files, &file) else { continue };
+            if found.kind != PathKind::File {
+                continue;
+            }
+            let Ok(kustomization) = Kustomization::parse(&file, &files.read(found.real.as_str())?) else { continue };
+
+            let folder = file.parent();
+            if kustomization.is_component() {
+                readers.included.insert(folder.clone());
+            }
+            let included = kustomization.includes().filter_map(|path| folder.join(path).ok());
+            readers.included.extend(included.filter(|path| *path != folder));
+
+            let mut referenced = BTreeSet::from([found.real]);
+            kustomization.fields.values().for_each(|value| collect_paths(value, &folder, &mut referenced));
+            for path in referenced {
+                let resolved =
+                    if has_links { resolve(files, &path).ok().flatten().map(|found| found.real) } else { None };
+                readers.by_path.entry(resolved.unwrap_or(path)).or_default().insert(folder.clone());
+            }
+        }
+        Ok(readers)
+    }
+
+    /// Returns the folders whose builds read any of `files`, directly or indirectly.
+    pub(crate) fn find_readers<'a>(&self, files: impl IntoIterator<Item = &'a RepoPath>) -> BTreeSet<RepoPath> {
+        let mut pending: Vec<RepoPath> = files.into_iter().cloned().collect();
+        let mut folders = BTreeSet::new();
+        while let Some(path) = pending.pop() {
+            for folder in self.by_path.get(&path).into_iter().flatten() {
+                if folders.insert(folder.clone()) {
+                    pending.push(folder.clone());
+                }
+            }
+        }
+        folders
+    }
+
+    /// Returns whether a folder is a component or part of another kustomization.
+    pub(crate) fn is_included(&self, folder: &RepoPath) -> bool {
+        self.included.contains(folder)
+    }
+}
+
+/// Collects every string in `value` that could be a path, including the `key=path` form of generators.
+fn collect_paths(value: &Value, folder: &RepoPath, found: &mut BTreeSet<RepoPath>) {
+    match value {
+        Value::String(text) => {
+            let referenced = [Some(text.as_str()), text.split_once('=').map(|(_, path)| path)];
+            found.extend(referenced.into_iter().flatten().filter_map(|path| folder.join(path).ok()));
+        }
+        Value::Array(items) => items.iter().for_each(|item| collect_paths(item, folder, found)),
+        Value::Object(fields) => fields.values().for_each(|value| collect_paths(value, folder, found)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => {}
+    }
+}

@@ -1,0 +1,109 @@
+//! Builds one root and reads its clusters as the controller would apply them.
+
+use anyhow::Context as _;
+
+use crate::builder::{Builder, Built, BuiltObject, Extent};
+use crate::discovery::Root;
+use crate::failure::{Failure, hint_of, refused};
+use crate::kustomize::files::Files;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::object::Object;
+use crate::model::path::RepoPath;
+use crate::model::substitution::variable_in;
+use crate::redact;
+use crate::suggestion::Hint;
+use crate::workflow::recovery::changes::FileChanges;
+use crate::workflow::recovery::plain_folder::{
+    Conversion, build_manifests, check_nested_incidents, convert_root, is_refusal,
+};
+
+/// A root with its build output and its clusters.
+pub(crate) struct LoadedRoot {
+    pub root: Root,
+    pub built: Built,
+    pub clusters: Vec<Cluster>,
+    /// The generated kustomization, if the root is a folder of plain manifests.
+    pub created: FileChanges,
+    /// The reason why no kustomization can be generated for such a folder.
+    pub conversion_refusal: Option<Failure>,
+    /// The root's path and a warning, if a Flux variable has no value.
+    pub unset_variables: Option<(RepoPath, Finding)>,
+}
+
+impl LoadedRoot {
+    /// Builds a root and reads its clusters. For a folder of plain manifests, it generates a kustomization first.
+    pub(crate) fn load(files: &dyn Files, builder: &Builder, mut root: Root) -> anyhow::Result<Self> {
+        if root.kustomization.is_some() {
+            let built = builder.build(files, &root.path, root.restrictor, Extent::Whole);
+            let built = built.map_err(|error| explain_build_error(error, files, &root, builder))?;
+            return Self::from_build(root, built);
+        }
+
+        match check_nested_incidents(files, &root).and_then(|()| convert_root(files, &root, builder)) {
+            Ok(Conversion { changes, built }) => {
+                root.kustomization = changes.keys().next().cloned();
+                Ok(Self { created: changes, ..Self::from_build(root, built)? })
+            }
+            // The clusters are still read, so that the report can name those that stay on the failed storage.
+            Err(error) if is_refusal(&error) => {
+                let message = redact::text(&format!("{error:#}"));
+                let refusal = Failure { hint: hint_of(&error).cloned(), ..refused(message) };
+                let built = build_manifests(files, &root, &root.cluster_manifests, builder).map_err(|_| error)?;
+                Ok(Self { conversion_refusal: Some(refusal), ..Self::from_build(root, built)? })
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn from_build(root: Root, built: Built) -> anyhow::Result<Self> {
+        let unset_variables = find_unset_variable(&root, &built);
+        let built = built.applied(&root);
+        let clusters = read_clusters(&root, &built)?;
+        Ok(Self { root, built, clusters, created: FileChanges::new(), conversion_refusal: None, unset_variables })
+    }
+}
+
+/// Suggests `--load-restrictor none` if the root fails to build only because it reads files outside its folder.
+fn explain_build_error(error: anyhow::Error, files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Error {
+    let builds_unrestricted = || builder.build(files, &root.path, Restrictor::None, Extent::Whole).is_ok();
+    if root.restrictor == Restrictor::None || !builds_unrestricted() {
+        return error;
+    }
+    let failure = refused(error.root_cause().to_string()).hint(Hint::flag("--load-restrictor", "none"));
+    anyhow::Error::from(failure).context(format!("failed to build `{}`", root.path))
+}
+
+/// Warns about a variable that Flux cannot fill in.
+fn find_unset_variable(root: &Root, built: &Built) -> Option<(RepoPath, Finding)> {
+    let substitution = root.owners().find_map(|owner| owner.substitutes.as_ref())?;
+    built.objects.iter().filter(|built| built.text.contains("${")).find_map(|built| {
+        let unfilled = substitution.fill(&mut built.object.value.clone());
+        let reason = unfilled.into_iter().find(|variable| variable.is_unset)?.why;
+        let message = format!("`{}` in `{}`: {reason}", built.object.id, root.path);
+        Some((root.path.clone(), Finding::warn("variable-unset", message).hint("spec.postBuild.substitute")))
+    })
+}
+
+/// Reads the clusters of a build, as the controller applies it.
+pub fn read_clusters(root: &Root, built: &Built) -> anyhow::Result<Vec<Cluster>> {
+    let namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
+
+    let mut clusters = Vec::new();
+    for BuiltObject { object, .. } in &built.objects {
+        let cluster = Cluster::read(&root.path, object, namespace)
+            .map_err(|failure| unresolved_variable_error(object).unwrap_or(failure))
+            .with_context(|| format!("failed to read the objects of `{}`", root.path))?;
+        clusters.extend(cluster);
+    }
+    Ok(clusters)
+}
+
+/// Returns a refusal if the cluster's name, namespace or backup spec uses a variable whose value is not in Git.
+fn unresolved_variable_error(object: &Object) -> Option<Failure> {
+    let pointers = ["/metadata/name", "/metadata/namespace", "/spec/backup"];
+    let name = pointers.into_iter().find_map(|pointer| variable_in(object.value.pointer(pointer)?))?;
+    let message = format!("the controller fills in `{name}` after the build, and Git does not have its value");
+    Some(refused(message).hint(format!("replace `{name}` with its value")))
+}

@@ -1,0 +1,56 @@
+//! Checks a recovery again before it is committed or pushed, because the repository may have changed since planning.
+
+use crate::failure::refused;
+use crate::git::{Commit, Repository};
+use crate::kustomize::files::Files;
+use crate::plan::ClusterPlan;
+use crate::suggestion::SuggestedCommand;
+use crate::workflow::recovery::overlay::proof::prove_plans;
+use crate::workflow::recovery::plain_folder::build_branch_roots;
+use crate::workflow::recovery::request::RecoveryRequest;
+use crate::workflow::recovery::{Recovery, group_by_root};
+
+/// Returns the name and commit id of each of leeward's branches.
+pub(crate) fn list_branch_heads(repository: &Repository) -> anyhow::Result<Vec<(String, String)>> {
+    Ok(repository.leeward_branches()?.into_iter().map(|(name, commit)| (name, commit.id)).collect())
+}
+
+impl Recovery {
+    /// Returns whether the base and leeward's branches are unchanged since planning.
+    pub fn is_current(&self, repository: &Repository, request: &RecoveryRequest) -> anyhow::Result<bool> {
+        let base = repository.base(request.repository.base.as_deref())?;
+        Ok(base.commit.id == self.base.commit.id && list_branch_heads(repository)? == self.heads)
+    }
+
+    /// Checks the tree of a proposal again after other people, or a newer base, changed it.
+    ///
+    /// # Errors
+    /// Refuses a tree that does not match the plan, or that changes other roots.
+    pub fn prove_again(&self, files: &dyn Files, tip: &Commit, request: &RecoveryRequest) -> anyhow::Result<()> {
+        self.prove_branch(files, tip, false)?;
+        self.neighbours.check_unchanged(files, &self.plan, request, &self.builder)
+    }
+
+    /// Refuses a branch whose merge result, `files`, does not match the plan.
+    ///
+    /// `is_shared` means that other people committed to the branch, and allows their unrelated changes.
+    pub fn prove_branch(&self, files: &dyn Files, tip: &Commit, is_shared: bool) -> anyhow::Result<()> {
+        let plans_by_root = group_by_root(&self.plan);
+        let roots = self.roots.iter().map(|(root, _)| root);
+        let builds = build_branch_roots(files, roots, &self.remotes, &self.builder)?;
+        for ((root, before), after) in self.roots.iter().zip(builds) {
+            let plans: Vec<&ClusterPlan> = plans_by_root[&root.path].iter().map(|(_, plan)| *plan).collect();
+            let after = after.applied(root);
+            let baseline = if is_shared { &after } else { before };
+            prove_plans(&plans, baseline, &after).map_err(|mismatch| {
+                let message = format!(
+                    "with the other commits on the branch, `{}` differs from the plan at `{}`",
+                    mismatch.object, mismatch.path
+                );
+                let range = format!("{}..{}", self.base.commit.short(), tip.short());
+                refused(message).hint(SuggestedCommand::git("log").operand(range))
+            })?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,196 @@
+//! Names every cluster that still writes to the old endpoint after the plan is merged.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::builder::Built;
+use crate::discovery::{ClusterOrigin, Inventory, UnmanagedCluster};
+use crate::model::backup::{Backup, Storage};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Stage};
+use crate::plan::Plan;
+use crate::redact;
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::broken_roots::BrokenRoot;
+use crate::workflow::recovery::base::instances::find_instances;
+use crate::workflow::recovery::base::root::LoadedRoot;
+use crate::workflow::recovery::parallel::map_in_parallel;
+use crate::workflow::recovery::selection::clusters::SelectedCluster;
+use crate::workflow::recovery::selection::unmanaged::{list_clusters, manual_change_advice};
+
+const FINDING_ID: &str = "cluster-left-behind";
+
+/// Whether a cluster writes to the storage that the plan leaves.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Usage {
+    Certain,
+    /// Git does not have all of the cluster's settings, or does not show that it is deployed.
+    Possible,
+}
+
+/// The storage that the plan leaves.
+#[derive(Default)]
+struct OldStorage<'a> {
+    names: BTreeSet<&'a str>,
+    /// Empty if no selected cluster has the storage. Its name then identifies it.
+    endpoints: BTreeSet<String>,
+    /// For a rotation, the Secrets that have the old key.
+    secrets: BTreeSet<&'a str>,
+}
+
+/// Returns the warnings about clusters that the plan does not cover. Those in `left_out` have a warning already.
+pub(crate) fn find_left_behind(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+    left_out: &[ClusterId],
+    plan: &Plan,
+) -> anyhow::Result<Vec<Finding>> {
+    match plan.stage {
+        Stage::Resume if plan.action == Action::Rotate => return Ok(Vec::new()),
+        Stage::Failback | Stage::Cleanup => return Ok(Vec::new()),
+        Stage::Protect | Stage::Resume => {}
+    }
+
+    let old = OldStorage::new(selected, plan);
+    let mut findings = Vec::new();
+    let other_roots = read_other_roots(state, selected, &mut findings)?;
+    let selected_roots = state.roots.iter().map(|(path, root)| (state.clusters_of(path), &root.built));
+    let roots = selected_roots.chain(other_roots.iter().map(|root| (root.clusters.as_slice(), &root.built)));
+
+    let selected = selected.iter().map(|selected_cluster| &selected_cluster.id);
+    let reported: BTreeSet<&ClusterId> = selected.chain(left_out).collect();
+    let unowned: BTreeSet<_> = state.inventory.unowned.iter().map(|root| &root.path).collect();
+    let mut unselected: BTreeMap<Usage, Vec<String>> = BTreeMap::new();
+    for (clusters, built) in roots {
+        for cluster in clusters.iter().filter(|cluster| !reported.contains(&cluster.id)) {
+            let is_rotated =
+                plan.action == Action::Rotate && state.merged_overlay(&plan.incident, &cluster.id).is_some();
+            if let Some(usage) = old.usage_by_instances(state, cluster, built).filter(|_| !is_rotated) {
+                let usage = if unowned.contains(&cluster.id.root) { Usage::Possible } else { usage };
+                unselected.entry(usage).or_default().push(format!("`{}`", cluster.id));
+            }
+        }
+    }
+    for (usage, names) in unselected {
+        let message = format!("not selected, and {}: {}", old.describe(usage), names.join(", "));
+        findings.push(Finding::warn(FINDING_ID, message));
+    }
+
+    let mut unmanaged: BTreeMap<Usage, Vec<&UnmanagedCluster>> = BTreeMap::new();
+    for cluster in &state.inventory.unmanaged {
+        if let Some(usage) = old.usage_by_unmanaged(cluster) {
+            unmanaged.entry(usage).or_default().push(cluster);
+        }
+    }
+    for (usage, clusters) in unmanaged {
+        let message = format!("left out, and {}: {}", old.describe(usage), list_clusters(&clusters));
+        findings.push(Finding::warn(FINDING_ID, message).hint(manual_change_advice(&clusters, plan.action)));
+    }
+    Ok(findings)
+}
+
+/// Builds the roots that the run has not read, and adds findings for those that cannot be read.
+fn read_other_roots(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+    findings: &mut Vec<Finding>,
+) -> anyhow::Result<Vec<LoadedRoot>> {
+    let Inventory { survey, unowned, .. } = &state.inventory;
+    let mut roots = unowned.clone();
+    if !state.has_all_roots {
+        roots.extend(survey.roots.iter().cloned());
+        findings.extend(survey.findings.iter().filter(|finding| finding.id == "kustomization-unreadable").cloned());
+    }
+
+    let paths: BTreeSet<_> = survey.roots.iter().map(|root| &root.path).collect();
+    // A kustomization that is created for a plain folder includes the roots inside it.
+    let mut loaded: BTreeSet<_> = state.roots.values().flat_map(|built| &built.root.manifests).collect();
+    loaded.extend(state.roots.keys());
+
+    roots.retain(|root| !loaded.contains(&root.path));
+    for root in &mut roots {
+        root.restrictor = state.request.restrictor.unwrap_or(root.restrictor);
+        root.manifests.retain(|path| !paths.contains(path));
+    }
+
+    // A builder of its own keeps these builds out of the report's `builder` field.
+    let builder = state.builder.twin();
+    let results = map_in_parallel(state.repository, state.base, &builder, &roots, |tree, builder, roots| {
+        roots.iter().map(|root| LoadedRoot::load(tree, builder, root.clone())).collect()
+    })?;
+
+    let mut built = Vec::new();
+    let mut broken = Vec::new();
+    for (root, result) in roots.into_iter().zip(results) {
+        match result {
+            Ok(root) => built.push(root),
+            Err(error) => broken.push(BrokenRoot { root, error }),
+        }
+    }
+    findings.extend(state.describe_broken_roots(&broken, selected));
+    Ok(built)
+}
+
+impl<'a> OldStorage<'a> {
+    fn new(selected: &'a [SelectedCluster], plan: &'a Plan) -> Self {
+        let mut old = Self::default();
+        for (selected_cluster, planned) in selected.iter().zip(&plan.clusters) {
+            old.names.insert(&selected_cluster.storage);
+            if let Some(storage) = planned.cluster.backup.storages.get(&selected_cluster.storage) {
+                old.endpoints.insert(storage.endpoint());
+                old.secrets.extend(storage.credentials_secret().filter(|_| plan.action == Action::Rotate));
+            }
+        }
+        old
+    }
+
+    fn describe(&self, usage: Usage) -> String {
+        let mut locations: Vec<&str> = self.endpoints.iter().map(String::as_str).collect();
+        if locations.is_empty() {
+            locations.extend(&self.names);
+        }
+
+        let certainty = if usage == Usage::Certain { "still" } else { "possibly still" };
+        let secret = if self.secrets.is_empty() { "" } else { " with a Secret of the same name" };
+        redact::text(&format!("{certainty} backing up to `{}`{secret}", locations.join("`, `")))
+    }
+
+    fn usage_by_instances(&self, state: &BaseState, cluster: &Cluster, built: &Built) -> Option<Usage> {
+        let instances = find_instances(cluster, built, state.inventory.installations(&cluster.id.root));
+        let backups = instances.iter().map(|instance| &instance.backup).chain([&cluster.backup]);
+        backups.filter_map(|backup| self.usage_by(backup)).min()
+    }
+
+    fn usage_by_unmanaged(&self, cluster: &UnmanagedCluster) -> Option<Usage> {
+        let Some(backup) = cluster.backup.as_ref().filter(|_| cluster.unread.is_empty()) else {
+            return Some(Usage::Possible);
+        };
+
+        let may_be_unused = matches!(cluster.origin, ClusterOrigin::Manifest | ClusterOrigin::Values);
+        self.usage_by(backup).map(|usage| if may_be_unused { Usage::Possible } else { usage })
+    }
+
+    fn usage_by(&self, backup: &Backup) -> Option<Usage> {
+        let used = backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.pitr_on());
+        used.filter_map(|name| match backup.storages.get(name) {
+            Some(storage) if !storage.kind().is_empty() => self.compare(storage),
+            _ => Some(Usage::Possible),
+        })
+        .min()
+    }
+
+    fn compare(&self, storage: &Storage) -> Option<Usage> {
+        if !self.secrets.is_empty() && storage.credentials_secret().is_some_and(|name| !self.secrets.contains(name)) {
+            return None;
+        }
+
+        let has_name = self.names.contains(storage.name.as_str());
+        let is_unresolved = |text: &str| text.contains(['$', '{']);
+        if storage.has_unresolved_endpoint() || has_name && self.endpoints.iter().any(|old| is_unresolved(old)) {
+            return Some(Usage::Possible);
+        }
+
+        let is_same = self.endpoints.contains(&storage.endpoint()) || self.endpoints.is_empty() && has_name;
+        is_same.then_some(Usage::Certain)
+    }
+}

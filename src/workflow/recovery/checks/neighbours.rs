@@ -1,0 +1,130 @@
+//! Checks that a recovery does not change its neighbours: the other roots that read an edited file.
+//!
+//! Otherwise their clusters would inherit the overlay, and write to the backup location of the recovered cluster.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::builder::{Builder, Built, Extent};
+use crate::discovery::Root;
+use crate::failure::refused;
+use crate::kustomize::files::Files;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::backup::Backup;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::plan::Plan;
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::changes::FileChanges;
+use crate::workflow::recovery::request::RecoveryRequest;
+
+/// The roots that read a changed file and have no cluster of the plan.
+#[derive(Default)]
+pub(crate) struct Neighbours {
+    /// The neighbours that build in the base.
+    built: Vec<Neighbour>,
+    /// A warning for each neighbour that does not build in the base, and so cannot be checked.
+    pub findings: Vec<Finding>,
+}
+
+/// A root that reads a changed file.
+struct Neighbour {
+    root: Root,
+    /// The build output in the base.
+    before: Built,
+}
+
+/// The effect of the recovery on one neighbour.
+struct UnintendedChange {
+    clusters: Vec<ClusterId>,
+    // RENAME: message
+    fact: String,
+}
+
+impl Neighbours {
+    /// Finds the neighbours and builds them in the base.
+    pub(crate) fn find(state: &BaseState, plan: &Plan, changes: &FileChanges) -> Self {
+        let planned: BTreeSet<&RepoPath> = plan.clusters.iter().map(|plan| &plan.cluster.id.root).collect();
+        let mut neighbours = Self::default();
+        for folder in state.readers.find_readers(changes.keys()).into_iter().filter(|folder| !planned.contains(folder))
+        {
+            let deployed = state.deployed.binary_search_by(|root| root.path.cmp(&folder)).ok();
+            let deployed = deployed.map(|index| &state.deployed[index]);
+            let known_root = deployed.into_iter().chain(state.roots.get(&folder).map(|built| &built.root));
+            let known_root = known_root.into_iter().find(|root| root.kustomization.is_some());
+            if known_root.is_none() && state.readers.is_included(&folder) {
+                continue;
+            }
+            let root = known_root.cloned().unwrap_or_else(|| Root { path: folder.clone(), ..Root::default() });
+            match state.builder.build(state.files, &folder, Restrictor::None, Extent::Whole) {
+                Ok(before) => neighbours.built.push(Neighbour { before: before.applied(&root), root }),
+                Err(error) => {
+                    let message = format!(
+                        "`{folder}` reads a file that changes, but does not build; not checked: whether its clusters move too ({})",
+                        error.root_cause()
+                    );
+                    neighbours.findings.push(Finding::warn("neighbour-unbuildable", message));
+                }
+            }
+        }
+        neighbours
+    }
+
+    /// Refuses if a neighbour builds differently from `files`. The hint adds its clusters to the recovery, which gives
+    /// them their own backup locations.
+    pub(crate) fn check_unchanged(
+        &self,
+        files: &dyn Files,
+        plan: &Plan,
+        request: &RecoveryRequest,
+        builder: &Builder,
+    ) -> anyhow::Result<()> {
+        let changed = self.built.iter().filter_map(|neighbour| neighbour.find_change(files, builder).transpose());
+        let changed: Vec<UnintendedChange> = changed.collect::<anyhow::Result<_>>()?;
+        let Some(first) = changed.first() else { return Ok(()) };
+
+        let more = if changed.len() > 1 { format!(" (and {} more)", changed.len() - 1) } else { String::new() };
+        let failure = refused(format!("{}{more}", first.fact));
+        if changed.iter().all(|changed| changed.clusters.is_empty()) {
+            return Err(failure.into());
+        }
+        let planned = plan.clusters.iter().map(|plan| &plan.cluster.id);
+        let clusters = planned.chain(changed.iter().flat_map(|changed| &changed.clusters));
+        Err(failure.hint(request.propose_command_for(clusters)).into())
+    }
+}
+
+impl Neighbour {
+    /// Builds the neighbour from `files` and compares it with the base.
+    fn find_change(&self, files: &dyn Files, builder: &Builder) -> anyhow::Result<Option<UnintendedChange>> {
+        let path = &self.root.path;
+        let before = self.backup_specs(&self.before)?;
+        let after = match builder.build(files, path, Restrictor::None, Extent::Whole) {
+            Ok(after) if after.text == self.before.text => return Ok(None),
+            Ok(after) => self.backup_specs(&after.applied(&self.root))?,
+            Err(error) => {
+                let cause = error.root_cause();
+                let message = format!("`{path}` shares an edited file and would no longer build: {cause}");
+                return Ok(Some(UnintendedChange { clusters: before.into_keys().collect(), fact: message }));
+            }
+        };
+        let moved = before.into_iter().filter(|(id, backup)| after.get(id) != Some(backup));
+        let clusters: Vec<ClusterId> = moved.map(|(id, _)| id).collect();
+        let names: Vec<String> = clusters.iter().map(ToString::to_string).collect();
+        let affected = if names.is_empty() { path.to_string() } else { names.join("`, `") };
+        let message = format!("this would also change `{affected}`, because `{path}` shares an edited file");
+        Ok(Some(UnintendedChange { clusters, fact: message }))
+    }
+
+    fn backup_specs(&self, built: &Built) -> anyhow::Result<BTreeMap<ClusterId, Backup>> {
+        let namespace = self.root.owners().find_map(|owner| owner.namespace.as_deref());
+
+        let mut specs = BTreeMap::new();
+        for built in built.objects.iter().filter(|built| built.object.is_cluster()) {
+            // The name is not validated, because it may contain a variable whose value is not in Git.
+            let cluster = Cluster::unnamed(&self.root.path, &built.object, namespace)?;
+            specs.insert(cluster.id, cluster.backup);
+        }
+        Ok(specs)
+    }
+}

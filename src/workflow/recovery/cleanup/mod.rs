@@ -1,0 +1,108 @@
+//! Stage cleanup: removes an overlay and makes its changes permanent.
+//!
+//! The changes go into the cluster's manifest, or into a patch of the root if other roots share that manifest.
+//! The result is built to prove that the settings in use stay the same.
+
+mod manifest;
+mod patch;
+mod storage_references;
+mod writer;
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+
+use super::base::BaseState;
+use super::base::without_incident::BaseWithoutIncident;
+use super::changes::FileChanges;
+use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
+use super::overlay::removal::remove_overlay;
+use super::{Proven, group_by_root};
+use crate::failure::{Kind, kind_of, refused};
+use crate::model::name::IncidentId;
+use crate::model::path::RepoPath;
+use crate::plan::{ClusterPlan, Plan, keep_storages};
+use storage_references::explain_kept_storages;
+use writer::{PermanentWriter, ProofFailed, WrittenCluster};
+
+/// Edits and proves every root of the plan. Updates the plan with findings about the edited files, and makes it keep
+/// any storage that a build still depends on.
+pub(crate) fn prove_cleanup(
+    state: &BaseState,
+    without_incident: &BaseWithoutIncident,
+    plan: &mut Plan,
+) -> anyhow::Result<Proven> {
+    let mut changes = FileChanges::new();
+    let mut clusters = BTreeMap::new();
+
+    let original = plan.clone();
+    for (path, plans) in group_by_root(&original) {
+        let kustomization = state.kustomization(path)?;
+        let (positions, mut plans): (Vec<usize>, Vec<ClusterPlan>) =
+            plans.into_iter().map(|(position, cluster)| (position, cluster.clone())).unzip();
+
+        for ClusterPlan { cluster, .. } in &plans {
+            for overlay in state
+                .merged_overlay(&plan.incident, &cluster.id)
+                .into_iter()
+                .chain(without_incident.prerequisites(&cluster.id))
+            {
+                remove_overlay(overlay, &kustomization, state.files, &mut changes)?;
+            }
+        }
+
+        let written = match write_root(state, path, &plans, &mut changes) {
+            Err(error) if error.is::<ProofFailed>() && kind_of(&error) == Kind::Refused => {
+                write_root_keeping_storages(state, &plan.incident, &mut plans, &mut changes)?
+            }
+            result => result?,
+        };
+
+        for ((position, mut cluster), written) in positions.into_iter().zip(plans).zip(written) {
+            cluster.findings.extend(written.findings);
+            cluster.findings.sort_by_key(|finding| finding.level);
+            plan.clusters[position] = cluster;
+            clusters.insert(position, written.activated);
+        }
+    }
+
+    let before = state.drop_unchanged(&mut changes)?;
+    Ok(Proven { changes, clusters: clusters.into_values().collect(), before })
+}
+
+fn write_root(
+    state: &BaseState,
+    path: &RepoPath,
+    plans: &[ClusterPlan],
+    changes: &mut FileChanges,
+) -> anyhow::Result<Vec<WrittenCluster>> {
+    let overlays = plans.iter().map(|plan| PlannedOverlay { plan, folder: path.clone(), merged: None }).collect();
+    let root =
+        PlannedRoot { built: state.root(path)?, kustomization: state.kustomization(path)?, reader_count: 1, overlays };
+    let editor = RootEditor { files: state.files, builder: state.builder, methods: &[], root: &root };
+
+    PermanentWriter { state, editor: &editor }.write(changes)
+}
+
+/// Writes the root of `plans` without removing any storage. Refuses if that leaves nothing to do.
+fn write_root_keeping_storages(
+    state: &BaseState,
+    incident: &IncidentId,
+    plans: &mut [ClusterPlan],
+    changes: &mut FileChanges,
+) -> anyhow::Result<Vec<WrittenCluster>> {
+    let mut refusal = None;
+    for plan in plans.iter_mut() {
+        let Some(warning) = explain_kept_storages(state, plan)? else { continue };
+        let current = state.cluster(&plan.cluster.id).context("the cluster is gone from the base")?;
+        if state.merged_overlay(incident, &current.id).is_none() {
+            refusal = Some(refused(warning.fact.clone()).hint("merge that edit, then run this command again"));
+        }
+
+        keep_storages(plan, &current.backup);
+        plan.findings.push(warning);
+    }
+
+    let written = write_root(state, &plans[0].cluster.id.root, plans, changes)?;
+    refusal.map_or(Ok(written), |refusal| Err(refusal.into()))
+}

@@ -1,0 +1,153 @@
+//! Makes the changes of an overlay permanent as a patch of the root, if the cluster's manifest cannot be edited.
+
+use anyhow::Context as _;
+use serde::Deserialize as _;
+use serde_json::Value;
+
+use super::writer::{Edits, PermanentWriter, Strategy};
+use crate::discovery::kustomization::Kustomization;
+use crate::failure::refused;
+use crate::kustomize::files::Files as _;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::FoundIncident;
+use crate::model::object::ObjectId;
+use crate::model::path::RepoPath;
+use crate::plan::{Change, ClusterPlan};
+use crate::render::merge_patch::MergePatch;
+use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
+use crate::render::variables::find_replaced;
+use crate::render::yaml_edit::{self, Item};
+use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
+use crate::workflow::recovery::overlay::removal::deactivate_overlay;
+
+/// The start of the name of a permanent patch.
+const PATCH_PREFIX: &str = "backup-";
+
+impl PermanentWriter<'_> {
+    pub(super) fn write_patch(
+        &self,
+        plan: &ClusterPlan,
+        strategy: Strategy,
+        changes: &mut FileChanges,
+        edits: &mut Edits,
+    ) -> anyhow::Result<()> {
+        let id = &plan.cluster.id;
+
+        // The list of schedules must not contain or override the changes of another open incident, which could then never
+        // be taken back. Its overlay is left out here, and applied after the patch.
+        let sets_schedules = plan.changes.iter().any(|change| matches!(change, Change::MoveSchedule { .. }));
+        let open_overlays = if sets_schedules { self.deactivate_open_overlays(id, changes)? } else { Vec::new() };
+
+        let patch_input = self.editor.build_patch_input(ActivationMethod::Append, id, changes)?.map_err(refused)?;
+        let spec = &patch_input.backup.value;
+        let patch = MergePatch::new(spec, &self.editor.restore_variables(plan, spec)?)?;
+
+        let may_extend = !matches!(strategy, Strategy::NewPatch | Strategy::JsonPatch);
+        let extended = if may_extend { self.extend_existing_patch(&patch, id, &patch_input, changes)? } else { None };
+        let file = if let Some(file) = extended {
+            file
+        } else {
+            let file = self.choose_patch_file(plan, changes)?;
+            let text = match strategy {
+                Strategy::JsonPatch => patch.render_operations(&patch_input.carrier, spec, &id.short()),
+                _ => patch.render(&patch_input.carrier, &id.short()),
+            };
+            changes.insert(file.clone(), Some(text));
+            self.append_patch(file.name(), &patch_input, changes)?;
+            file
+        };
+
+        for overlay in open_overlays {
+            let [_, patch_path] = overlay.items();
+            self.append_patch(&patch_path, &patch_input, changes)?;
+            changes.insert(overlay.folder.join("kustomization.yaml")?, None);
+        }
+
+        edits.has_patch = true;
+        edits.schedule_file = sets_schedules.then_some(file);
+        edits.replaced_variables.extend(find_replaced(spec, &patch.apply(spec)));
+        Ok(())
+    }
+
+    /// Deactivates the remaining overlays that move schedules of a cluster, and returns them, the oldest first.
+    fn deactivate_open_overlays(
+        &self,
+        id: &ClusterId,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<Vec<&FoundIncident>> {
+        let mut overlays = Vec::new();
+        for overlay in self.state.incidents_of(id).into_iter().filter(|overlay| overlay.incident.has_moved()) {
+            if deactivate_overlay(overlay, &self.editor.root.kustomization, self.state.files, changes)? {
+                overlays.push(overlay);
+            }
+        }
+
+        overlays.sort_by_key(|overlay| &overlay.incident.opened_at);
+        Ok(overlays)
+    }
+
+    /// Adds `patch` to the file that an earlier cleanup left for the cluster, and returns that file.
+    fn extend_existing_patch(
+        &self,
+        patch: &MergePatch,
+        id: &ClusterId,
+        patch_input: &Cluster,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<Option<RepoPath>> {
+        let kustomization_file = &self.editor.root.kustomization;
+        let kustomization = Kustomization::parse(
+            kustomization_file,
+            &read_with_changes(self.state.files, kustomization_file, changes)?,
+        )?;
+
+        // The entry may be from before the namespace moved into or out of the manifest.
+        let object = &patch_input.carrier.object;
+        let objects = [object.namespace.clone(), id.namespace.clone(), None]
+            .map(|namespace| ObjectId { namespace, ..object.clone() });
+        let mut targets = objects.iter().map(|object| Some(lenient_patch_target(object))).collect::<Vec<_>>();
+        targets.push(Some(patch_target(object)));
+
+        let entries = kustomization.field("patches").and_then(Value::as_array).into_iter().flatten();
+        let mut items = entries.filter_map(|entry| Item::deserialize(entry).ok());
+        let Some(item) = items.rfind(|item| targets.contains(&item.target) && item.path.starts_with(PATCH_PREFIX))
+        else {
+            return Ok(None);
+        };
+
+        let file = patch_input.id.root.join(&item.path)?;
+        let extended = patch.extend_file(&read_with_changes(self.state.files, &file, changes)?, &patch_input.carrier);
+        let Some(text) = extended.filter(|_| !self.has_other_reader(&file)) else { return Ok(None) };
+
+        changes.insert(file.clone(), Some(text));
+        Ok(Some(file))
+    }
+
+    /// Returns an unused path `backup-TARGET[-CLUSTER][-NUMBER].yaml` in the root.
+    fn choose_patch_file(&self, plan: &ClusterPlan, changes: &FileChanges) -> anyhow::Result<RepoPath> {
+        let id = &plan.cluster.id;
+        let incident = plan.incident.as_ref().context("the plan was refused")?;
+        let target = if incident.to.target.is_empty() { &incident.id } else { &incident.to.target };
+        let cluster = if self.editor.root.overlays.len() > 1 { format!("-{}", id.name) } else { String::new() };
+        let stem = format!("{PATCH_PREFIX}{target}{cluster}");
+
+        let files = with_changes(self.state.files, changes);
+        let mut file = id.root.join(&format!("{stem}.yaml"))?;
+        let mut number = 1;
+        while files.entry(file.as_str())?.is_some() {
+            number += 1;
+            file = id.root.join(&format!("{stem}-{number}.yaml"))?;
+        }
+        Ok(file)
+    }
+
+    /// Adds an entry to the end of the root's `patches`.
+    fn append_patch(&self, path: &str, patch_input: &Cluster, changes: &mut FileChanges) -> anyhow::Result<()> {
+        let kustomization = &self.editor.root.kustomization;
+        let item = Item { path: path.to_owned(), target: Some(self.editor.choose_target(patch_input)) };
+        let edited = yaml_edit::insert(&read_with_changes(self.state.files, kustomization, changes)?, &item)
+            .with_context(|| format!("failed to edit `{kustomization}`"))?;
+
+        changes.insert(kustomization.clone(), Some(edited));
+        Ok(())
+    }
+}

@@ -1,0 +1,163 @@
+//! Writes the changes of a removed overlay into files that stay: the cluster's manifest, or a patch of its root.
+
+use std::collections::BTreeSet;
+use std::fmt;
+
+use anyhow::Context as _;
+
+use crate::builder::Extent;
+use crate::failure::{Kind, kind_of, refused};
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::plan::{Change, ClusterPlan};
+use crate::render::overlay::ActivationMethod;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::changes::FileChanges;
+use crate::workflow::recovery::overlay::editor::{ActivatedCluster, RootEditor};
+
+/// Where the changes are written. A strategy that does not apply to a cluster falls back to a patch.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Strategy {
+    Manifest,
+    /// The manifest, but a patch removes storages, because other patches of the root still set their fields.
+    ManifestAndPatch,
+    /// The patch of an earlier cleanup, so that the root has only one list of schedules.
+    ExistingPatch,
+    NewPatch,
+    /// A JSON 6902 patch, because a strategic merge also drops empty fields elsewhere in the cluster.
+    JsonPatch,
+}
+
+impl Strategy {
+    /// Returns whether a change is written to the manifest, provided that the manifest can be edited.
+    pub(super) fn writes_to_manifest(self, change: &Change) -> bool {
+        match self {
+            Self::Manifest => true,
+            Self::ManifestAndPatch => !matches!(change, Change::RemoveStorage { .. }),
+            Self::ExistingPatch | Self::NewPatch | Self::JsonPatch => false,
+        }
+    }
+}
+
+/// The context of an error in the build of the written files, as opposed to one in writing them.
+#[derive(Debug)]
+pub(crate) struct ProofFailed;
+
+impl fmt::Display for ProofFailed {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("failed to check the result of the cleanup")
+    }
+}
+
+/// A cluster whose permanent files passed the proof.
+pub(crate) struct WrittenCluster {
+    pub activated: ActivatedCluster,
+    pub findings: Vec<Finding>,
+}
+
+/// The edits that were made for one cluster.
+#[derive(Default)]
+pub(super) struct Edits {
+    pub has_edited_manifest: bool,
+    pub has_patch: bool,
+    /// The patch that lists all schedules.
+    pub schedule_file: Option<RepoPath>,
+    pub replaced_variables: BTreeSet<String>,
+}
+
+/// Writes the permanent files of one root.
+pub(crate) struct PermanentWriter<'a> {
+    pub state: &'a BaseState<'a>,
+    pub editor: &'a RootEditor<'a>,
+}
+
+impl PermanentWriter<'_> {
+    /// Applies the first strategy that passes the proof. `changes` has the overlays removed, and is untouched on failure.
+    pub(crate) fn write(&self, changes: &mut FileChanges) -> anyhow::Result<Vec<WrittenCluster>> {
+        for strategy in [Strategy::Manifest, Strategy::ManifestAndPatch, Strategy::ExistingPatch, Strategy::NewPatch] {
+            match self.try_strategy(strategy, changes) {
+                Err(error) if kind_of(&error) == Kind::Refused => {}
+                result => return result,
+            }
+        }
+        self.try_strategy(Strategy::JsonPatch, changes)
+    }
+
+    fn try_strategy(&self, strategy: Strategy, changes: &mut FileChanges) -> anyhow::Result<Vec<WrittenCluster>> {
+        let overlays = &self.editor.root.overlays;
+        let mut candidate = changes.clone();
+        let edits = self.write_clusters(strategy, &mut candidate)?;
+
+        let built = self.editor.build(&candidate, Extent::Whole).context(ProofFailed)?;
+        self.editor
+            .prove_build(overlays, &built)
+            .map_err(|mismatch| {
+                refused(format!("without the overlay, `{}` would differ at `{}`", mismatch.object, mismatch.path))
+                    .hint(SuggestedCommand::leeward(Subcommand::Status))
+            })
+            .context(ProofFailed)?;
+
+        *changes = candidate;
+        let written = overlays.iter().zip(edits).map(|(overlay, edits)| WrittenCluster {
+            activated: self.editor.record_activation(
+                overlay.plan,
+                edits.has_patch.then_some(ActivationMethod::Append),
+                &built,
+            ),
+            findings: edits.warnings(),
+        });
+        Ok(written.collect())
+    }
+
+    /// Writes the changes of all clusters. Returns their edits in the order of the root's overlays.
+    fn write_clusters(&self, strategy: Strategy, changes: &mut FileChanges) -> anyhow::Result<Vec<Edits>> {
+        let overlays = &self.editor.root.overlays;
+        let mut all_edits: Vec<Edits> = overlays.iter().map(|_| Edits::default()).collect();
+        if matches!(strategy, Strategy::Manifest | Strategy::ManifestAndPatch) {
+            self.edit_manifests(strategy, changes, &mut all_edits)?;
+        }
+
+        for (overlay, edits) in overlays.iter().zip(&mut all_edits) {
+            let mut remaining = overlay.plan.clone();
+            if edits.has_edited_manifest {
+                remaining.changes.retain(|change| !strategy.writes_to_manifest(change));
+            }
+            if changes_backup_spec(overlay.plan) && !remaining.changes.is_empty() {
+                self.write_patch(&remaining, strategy, changes, edits)?;
+            }
+        }
+        Ok(all_edits)
+    }
+
+    /// Returns whether another root reads a file. A kustomization that nothing includes counts too: its controller may be
+    /// configured elsewhere.
+    pub(super) fn has_other_reader(&self, file: &RepoPath) -> bool {
+        let BaseState { readers, roots, deployed, .. } = self.state;
+        let is_root = |folder: &RepoPath| {
+            !readers.is_included(folder)
+                || roots.contains_key(folder)
+                || deployed.iter().any(|root| root.path == *folder)
+        };
+        readers.find_readers([file]).iter().any(|folder| *folder != self.editor.root.built.root.path && is_root(folder))
+    }
+}
+
+pub(super) fn changes_backup_spec(plan: &ClusterPlan) -> bool {
+    plan.cluster.backup.value != plan.desired.value
+}
+
+impl Edits {
+    /// Returns a warning for each kind of later edit that will no longer reach the cluster.
+    fn warnings(&self) -> Vec<Finding> {
+        let schedules = self.schedule_file.iter().map(|file| {
+            let message = format!("`{file}` now lists all schedules of this cluster: edit them there, since changes to the schedules of its manifest no longer reach it");
+            Finding::warn("schedules-overridden", message)
+        });
+        let variables = self.replaced_variables.iter().map(|name| {
+            let message = format!("a fixed value replaces the variable `{name}`: changing the variable no longer changes that backup setting");
+            Finding::warn("variable-replaced", message)
+        });
+        schedules.chain(variables).collect()
+    }
+}

@@ -1,0 +1,129 @@
+//! Determines which backups can prove that an overlay works: those taken since its storages and keys were merged.
+//!
+//! Only Git is read, so the result does not depend on when or how often a controller applied the overlay.
+
+use jiff::Timestamp;
+use serde_json::Value;
+use sha2::{Digest as _, Sha256};
+
+use crate::git::{Commit, Landing, Repository, Tree};
+use crate::kustomize::files::{Entry, Files as _};
+use crate::model::incident::{Action, Incident};
+use crate::model::path::RepoPath;
+use crate::model::yaml;
+use crate::render::patch::IDLE;
+
+/// The files that define the effect of an overlay.
+const CONTENT_FILES: [&str; 2] = ["incident.yaml", "backup-patch.yaml"];
+
+/// The fields of `incident.yaml` that do not change where backups go.
+const IGNORED_FIELDS: [&str; 3] = ["stage", "confirmed_backup", "cause"];
+
+/// The path in a patch that turns point-in-time recovery on or off.
+const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
+
+/// The limits for backups that prove a change.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: BackupBounds
+pub struct Bounds {
+    /// The commit time at which the current storages reached the base. A time in the future is not clamped to now,
+    /// because it would then differ from run to run.
+    pub since: Option<Timestamp>,
+    /// A digest of the overlay's settings that decide where backups go.
+    pub change: String,
+}
+
+/// Returns the bounds for the merged overlay in `folder`. They never start before the incident was opened.
+// RENAME: find_backup_bounds
+pub fn bounds(
+    repository: &Repository,
+    base: &Commit,
+    (folder, incident): (&RepoPath, &Incident),
+) -> anyhow::Result<Bounds> {
+    let tree = repository.tree(base)?;
+    let mut since: Option<Timestamp> = incident.opened_at.parse().ok();
+    for name in CONTENT_FILES {
+        let file = folder.join(name)?;
+
+        let Some(Entry::File { .. }) = tree.entry(file.as_str())? else { continue };
+        let current = tree.read(file.as_str())?;
+        let settings = destination_settings(&current, incident.action);
+        let has_same_settings = |bytes: &[u8]| {
+            bytes == &current[..] || settings.is_some() && destination_settings(bytes, incident.action) == settings
+        };
+        let Landing::Stands { commit, merge } =
+            repository.landing(base, file.as_str(), &incident.id, &has_same_settings)?
+        else {
+            continue;
+        };
+        if let Some(landed) = merge.or(commit) {
+            since = since.max(Some(repository.made_at(&landed)?));
+        }
+    }
+    Ok(Bounds { since, change: overlay_digest(&tree, folder, incident.action)? })
+}
+
+/// Hashes the settings of the overlay in `folder` that decide where backups go.
+pub(crate) fn overlay_digest(tree: &Tree<'_>, folder: &RepoPath, action: Action) -> anyhow::Result<String> {
+    let mut digest = Sha256::new();
+    for name in CONTENT_FILES {
+        let file = folder.join(name)?;
+        let Some(Entry::File { .. }) = tree.entry(file.as_str())? else { continue };
+        let bytes = tree.read(file.as_str())?;
+        let content = destination_settings(&bytes, action)
+            .map_or_else(|| bytes.to_vec(), |content| content.to_string().into_bytes());
+        digest.update(format!("{name} {}\n", content.len()));
+        digest.update(&content);
+    }
+    // Sixteen hex digits fit into a label, and are enough to tell the versions of one overlay apart.
+    let digest = digest.finalize();
+    let first = digest.first_chunk().expect("a digest has 32 bytes");
+    Ok(format!("{:016x}", u64::from_be_bytes(*first)))
+}
+
+/// Extracts the settings that decide where backups go from a file of an overlay.
+///
+/// The stage and the cause are ignored, so a backup from stage protect still counts after stage resume. A planned move
+/// tests its storages before it switches the schedules, so only the storages count for it.
+fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
+    let mut value = yaml::documents(std::str::from_utf8(bytes).ok()?).ok()?.pop()?;
+    if let Some(fields) = value.as_object_mut() {
+        for field in IGNORED_FIELDS {
+            fields.remove(field);
+        }
+    }
+    if let Some(operations) = value.as_array_mut() {
+        let is_storage = |path: &Value| path.as_str().is_some_and(|path| path.contains("/backup/storages/"));
+        operations.retain(|operation| match action {
+            Action::Move => is_storage(&operation["path"]),
+            _ => operation["path"] != PITR_ENABLED && operation["path"] != IDLE,
+        });
+    }
+    Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn destination_settings_depend_on_the_storage_but_not_on_the_stage() {
+        let patch = |bucket: &str, extra_operations: &str| {
+            let text = format!(
+                "- {{op: add, path: /spec/backup/storages/b, value: {{bucket: {bucket}}}}}\n{extra_operations}"
+            );
+            destination_settings(text.as_bytes(), Action::Failover).unwrap()
+        };
+        let disable_pitr = "- {op: test, path: /spec/backup/pitr/enabled, value: true}\n\
+                   - {op: replace, path: /spec/backup/pitr/enabled, value: false}\n";
+        assert_eq!(patch("dr", disable_pitr), patch("dr", ""));
+        assert_ne!(patch("dr", ""), patch("dr-2", ""));
+        let file = |stage: &str, proof: &str, reason: &str, to: &str| {
+            let text = format!("stage: {stage}\nconfirmed_backup: {proof}\ncause: {{reason: {reason}}}\nto: {to}\n");
+            destination_settings(text.as_bytes(), Action::Failover).unwrap()
+        };
+        assert_eq!(file("protect", "null", "disks", "b"), file("resume", "x-1", "fire", "b"));
+        assert_ne!(file("protect", "null", "disks", "b"), file("protect", "null", "disks", "c"));
+        assert_eq!(destination_settings(b"a: [\n", Action::Failover), None);
+    }
+}

@@ -1,0 +1,93 @@
+//! Collects the proof of a successful backup that stages resume and failback require.
+//!
+//! The sources are, in order of preference: saved verdicts, live Backups, and the user's `--confirmed-backup`.
+//! If the Backups cannot be read, the proof fails with that reason.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+
+use super::bounds::bounds;
+use super::live_backups::{BackupLookup, LiveBackups};
+use super::requirement::{BackupRequirement, refuted};
+use crate::lifecycle::has_resume_stage;
+use crate::model::cluster::ClusterId;
+use crate::model::incident::Stage;
+use crate::plan::{Proof, Subject};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::selection::incident::ResolvedIncident;
+
+/// Sets the `proof` of each subject, if the stage requires one.
+pub(crate) fn attach_backup_proofs(
+    subjects: &mut [Subject],
+    state: &BaseState,
+    live: &LiveBackups,
+    incident: &ResolvedIncident,
+    now: Timestamp,
+) -> anyhow::Result<()> {
+    if !matches!(incident.stage, Stage::Resume | Stage::Failback) {
+        return Ok(());
+    }
+
+    let mut requirements = Vec::new();
+    for subject in subjects.iter() {
+        requirements.extend(find_requirement(state, &subject.bare.id, incident, now)?);
+    }
+
+    let verdicts = &state.request.verdicts;
+    let confirmed_backup = state.request.incident.confirmed_backup.as_deref();
+    let mut proofs = BTreeMap::new();
+    for requirement in &requirements {
+        let proof = if verdicts.is_empty() {
+            match live.find(&requirement.cluster.id)? {
+                BackupLookup::Found(backups) => requirement.check_backups(backups, confirmed_backup),
+                BackupLookup::NotRequested => accept_confirmation(&requirements, confirmed_backup),
+                BackupLookup::Unknown(reason) => {
+                    let advice = reason.hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
+                    refuted(format!("the cluster's Backups were not read: {}{advice}", reason.fact))
+                }
+            }
+        } else {
+            requirement.check_verdict(verdicts, confirmed_backup)?
+        };
+        proofs.insert(requirement.cluster.id.clone(), proof);
+    }
+
+    for subject in subjects {
+        subject.proof = proofs.remove(&subject.bare.id).unwrap_or(Proof::Word);
+    }
+    Ok(())
+}
+
+/// Returns the backup that a cluster needs, or `None` if its incident is not merged.
+fn find_requirement<'a>(
+    state: &'a BaseState<'a>,
+    id: &ClusterId,
+    incident: &ResolvedIncident,
+    now: Timestamp,
+) -> anyhow::Result<Option<BackupRequirement<'a>>> {
+    let Some((merged, cluster)) = state.merged_overlay(&incident.id, id).zip(state.cluster(id)) else {
+        return Ok(None);
+    };
+    let bounds = bounds(state.repository, &state.base.commit, (&merged.folder, &merged.incident))?;
+    Ok(Some(BackupRequirement {
+        stage: incident.stage,
+        repository: state.repository,
+        base: state.base,
+        merged,
+        cluster,
+        bounds,
+        now,
+    }))
+}
+
+/// Accepts the user's confirmation, unless it names a single Backup for several clusters.
+fn accept_confirmation(requirements: &[BackupRequirement<'_>], confirmed_backup: Option<&str>) -> Proof {
+    let resuming = requirements.iter().filter(|requirement| has_resume_stage(&requirement.merged.incident)).count();
+    match confirmed_backup {
+        Some(name) if resuming > 1 => refuted(format!(
+            "Backup `{name}` belongs to one cluster, but {resuming} clusters resume: name one with `--cluster`, or give a verdict for each"
+        )),
+        _ => Proof::Word,
+    }
+}

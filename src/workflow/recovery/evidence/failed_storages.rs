@@ -1,0 +1,108 @@
+//! Tracks the storages that failed in other open incidents. Backups may move to one only with proof that it works again.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::live_backups::{BackupLookup, LiveBackups};
+use crate::model::cluster::Cluster;
+use crate::model::incident::Incident;
+use crate::model::observed::BackupState;
+use crate::plan::{LeftStorage, Returned};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::selection::incident::ResolvedIncident;
+
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct BucketLocation {
+    endpoint: String,
+    bucket: Option<String>,
+}
+
+/// A storage that an open incident moved backups away from.
+pub(crate) struct FailedStorage<'a> {
+    pub storage: LeftStorage,
+    pub incident: &'a Incident,
+}
+
+/// Returns the storages that failed in open incidents other than `current`.
+pub(crate) fn find_failed_storages<'a>(state: &BaseState, current: &'a ResolvedIncident) -> Vec<FailedStorage<'a>> {
+    let locate = |incident: &Incident, name: &String| {
+        let storage = state.find_cluster(incident)?.backup.storages.get(name)?;
+        Some(BucketLocation { endpoint: storage.endpoint(), bucket: storage.bucket().map(str::to_owned) })
+    };
+    // An incident that moved backups to a location after it failed has already proven that it works again.
+    let mut last_moved_to: BTreeMap<BucketLocation, &str> = BTreeMap::new();
+    for incident in &current.known {
+        for location in incident.to.storages.iter().filter_map(|name| locate(incident, name)) {
+            let last = last_moved_to.entry(location).or_default();
+            *last = (*last).max(&incident.opened_at);
+        }
+    }
+    let mut seen = BTreeSet::new();
+    let mut failed = Vec::new();
+    let others = current.known.iter().filter(|incident| incident.id != current.id.as_str());
+    for incident in others.filter(|incident| incident.action.is_outage()) {
+        for name in &incident.from.storages {
+            let endpoint = incident.from.endpoint.clone();
+            let bucket = locate(incident, name)
+                .filter(|location| location.endpoint == endpoint)
+                .and_then(|location| location.bucket);
+            let location = BucketLocation { endpoint, bucket };
+
+            let is_used_again = last_moved_to.get(&location).is_some_and(|last| **last > *incident.opened_at);
+            if !is_used_again && seen.insert(location.clone()) {
+                let BucketLocation { endpoint, bucket } = location;
+                let storage =
+                    LeftStorage { endpoint, bucket, incident: incident.id.clone(), returned: Returned::Unproven };
+                failed.push(FailedStorage { storage, incident });
+            }
+        }
+    }
+    failed
+}
+
+/// Looks for a backup of `cluster` that succeeded on the failed storage after `incident` was opened.
+///
+/// # Errors
+/// Fails if the cluster cannot be read.
+pub(crate) fn find_repair_evidence(
+    state: &BaseState,
+    live: &LiveBackups,
+    failed: &LeftStorage,
+    incident: &Incident,
+    cluster: &Cluster,
+) -> anyhow::Result<Returned> {
+    let confirmed_backup = state.request.incident.confirmed_backup.as_ref();
+    let opened_at: Option<Timestamp> = incident.opened_at.parse().ok();
+    let is_failed_storage =
+        |storage: &str| cluster.backup.storages.get(storage).is_some_and(|storage| failed.is_at(storage));
+
+    // The same endpoint may be a different server at another site.
+    let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
+    for verdict in verdicts.filter(|verdict| verdict.cluster.root == cluster.id.root.as_str()) {
+        let is_after_failure = verdict.at.parse::<Timestamp>().ok() > opened_at;
+        let backup =
+            verdict.backup.as_ref().filter(|backup| backup.state == "Succeeded" && is_failed_storage(&backup.storage));
+        if let Some(backup) =
+            backup.filter(|backup| is_after_failure && confirmed_backup.is_none_or(|name| *name == backup.name))
+        {
+            return Ok(Returned::Seen(backup.name.clone()));
+        }
+    }
+    let is_listed = cluster.backup.storages.keys().any(|name| is_failed_storage(name));
+    let lookup = if is_listed { live.find(&cluster.id)? } else { BackupLookup::NotRequested };
+    let backups = match lookup {
+        BackupLookup::Found(backups) => backups,
+        BackupLookup::Unknown(_) => return Ok(Returned::Unproven),
+        BackupLookup::NotRequested => {
+            return Ok(confirmed_backup.map_or(Returned::Unproven, |name| Returned::Claimed(name.clone())));
+        }
+    };
+    let proof = backups.iter().find(|backup| {
+        backup.state == BackupState::Succeeded
+            && backup.meta.created > opened_at
+            && is_failed_storage(&backup.storage)
+            && confirmed_backup.is_none_or(|name| *name == backup.meta.name)
+    });
+    Ok(proof.map_or(Returned::Unproven, |backup| Returned::Seen(backup.meta.name.clone())))
+}

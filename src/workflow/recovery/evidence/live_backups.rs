@@ -1,0 +1,156 @@
+//! The live Backups of the clusters in a recovery. API servers are contacted only when a stage needs them.
+
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context as _;
+
+use crate::failure::{Failure, refused};
+use crate::kubernetes::Access;
+use crate::model::backup::{Backup, Storage};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::Stage;
+use crate::model::observed::BackupObject;
+use crate::plan::Subject;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::base::instances::find_instances;
+use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
+
+/// The result of looking for the Backups of one cluster.
+pub(crate) enum BackupLookup<'a> {
+    /// Neither a flag nor `leeward.yaml` selects an API server.
+    NotRequested,
+    /// The cluster's own API server was not read.
+    Unknown(Failure),
+    Found(&'a [BackupObject]),
+}
+
+pub(crate) struct LiveBackups<'a> {
+    state: &'a BaseState<'a>,
+    /// The clusters for which an API server is selected.
+    requested: BTreeSet<ClusterId>,
+    observations: OnceCell<Observations>,
+}
+
+impl<'a> LiveBackups<'a> {
+    pub(crate) fn new(state: &'a BaseState<'a>, ids: &BTreeSet<ClusterId>) -> Self {
+        let request = state.request;
+        // A proof on the command line must keep working where no API server can be reached.
+        let has_proof = request.incident.confirmed_backup.is_some() || !request.verdicts.is_empty();
+        let is_requested =
+            |id: &&ClusterId| request.access.is_some() || (!has_proof && state.config.context(id).is_some());
+
+        Self { state, requested: ids.iter().filter(is_requested).cloned().collect(), observations: OnceCell::new() }
+    }
+
+    /// Returns the Backups that are known to belong to a cluster.
+    ///
+    /// # Errors
+    /// Fails if the API server that the flags select cannot be read.
+    pub(crate) fn find(&self, id: &ClusterId) -> anyhow::Result<BackupLookup<'_>> {
+        match self.observation(id)?.map(|observation| &observation.backups) {
+            None => Ok(BackupLookup::NotRequested),
+            Some(Ok(backups)) => Ok(BackupLookup::Found(backups)),
+            Some(Err(reason)) => unknown_or_error(self.state, id, reason),
+        }
+    }
+
+    /// Records in each subject how many Backups need each storage, for the stages that leave a storage.
+    pub(crate) fn count_by_storage(&self, subjects: &mut [Subject], stage: Stage) -> anyhow::Result<()> {
+        for subject in subjects {
+            let lookup = match stage {
+                Stage::Protect | Stage::Resume => BackupLookup::NotRequested,
+                Stage::Failback => self.find(&subject.current.id)?,
+                Stage::Cleanup => self.find_all(&subject.current)?,
+            };
+
+            match lookup {
+                BackupLookup::NotRequested => {}
+                BackupLookup::Unknown(failure) => subject.backups_unknown = Some(failure),
+                BackupLookup::Found(backups) => record_backups(subject, backups),
+            }
+        }
+
+        Ok(())
+    }
+
+    /// Like [`Self::find`], but requires the cluster object: any other API server would also return an empty list.
+    fn find_all(&self, cluster: &Cluster) -> anyhow::Result<BackupLookup<'_>> {
+        let id = &cluster.id;
+        let built = &self.state.root(&id.root)?.built;
+        if !find_instances(cluster, built, self.state.inventory.installations(&id.root)).is_empty() {
+            let message =
+                format!("`{}` is deployed several times, and leeward can read only one of these clusters", id.root);
+            let hint = "remove the storages, or their overlay, by hand once no Backup on any site names them";
+            return Ok(BackupLookup::Unknown(refused(message).hint(hint)));
+        }
+
+        match self.observation(id)?.map(|observation| &observation.state) {
+            Some(Err(reason)) => unknown_or_error(self.state, id, reason),
+            Some(Ok(live)) if writes_elsewhere(&live.backup()?, &cluster.backup) => {
+                let message = format!("the live `{}` does not back up where Git says", id.short());
+                Ok(BackupLookup::Unknown(
+                    refused(message).hint("check the context, and that the controller has applied the base"),
+                ))
+            }
+            _ => self.find(id),
+        }
+    }
+
+    fn observation(&self, id: &ClusterId) -> anyhow::Result<Option<&Observation>> {
+        if !self.requested.contains(id) {
+            return Ok(None);
+        }
+        if let Some(observations) = self.observations.get() {
+            return Ok(observations.clusters.get(id));
+        }
+
+        let request = self.state.request;
+        let timeout = request.build.timeout;
+        let access = request.access.clone().unwrap_or_else(|| Access::named(None, None, timeout));
+        let observations = observe(&self.state.fleet()?, &self.requested, &access)?;
+
+        Ok(self.observations.get_or_init(|| observations).clusters.get(id))
+    }
+}
+
+/// Returns whether the live cluster makes backups, but not to every location in use in Git. It is then behind Git, and
+/// may still write to the old storage, or it is a cluster from another repository.
+fn writes_elsewhere(live: &Backup, git: &Backup) -> bool {
+    let locations_in_use = |spec: &Backup| -> BTreeSet<String> {
+        let used = spec.storages.values().filter(|storage| spec.uses(&storage.name));
+        used.filter_map(Storage::resolved_location).collect()
+    };
+
+    let makes_backups = live.storages.keys().any(|name| live.uses(name));
+    makes_backups && !locations_in_use(git).is_subset(&locations_in_use(live))
+}
+
+fn unknown_or_error<'a>(state: &BaseState, id: &ClusterId, reason: &Unobserved) -> anyhow::Result<BackupLookup<'a>> {
+    if reason.is_fatal {
+        let mut failure = reason.failure.clone();
+        // A verdict proves one backup, but does not list the others.
+        if state.request.incident.stage != Stage::Cleanup {
+            failure.hint.get_or_insert_with(|| Hint::flag("--verdict", placeholder("FILE")));
+        }
+        return Err(failure).with_context(|| format!("failed to look for a backup of `{}`", state.display_name(id)));
+    }
+
+    Ok(BackupLookup::Unknown(reason.failure.clone()))
+}
+
+fn record_backups(subject: &mut Subject, backups: &[BackupObject]) {
+    let failed =
+        subject.incident_in_base.as_ref().map(|incident| incident.from.storages.as_slice()).unwrap_or_default();
+
+    let mut counts = BTreeMap::new();
+    for backup in backups {
+        *counts.entry(backup.storage.clone()).or_default() += 1;
+        if backup.meta.deleted.is_some() && failed.contains(&backup.storage) {
+            subject.ending.push(backup.meta.name.clone());
+        }
+    }
+
+    subject.held = Some(counts);
+}

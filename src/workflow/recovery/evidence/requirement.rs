@@ -1,0 +1,230 @@
+//! Decides whether a saved verdict or a live Backup proves that a full backup succeeded on a storage.
+//!
+//! Point-in-time recovery stays off until there is such a proof. A verdict counts only if it matches the incident, the
+//! cluster, the storage and the current version of the overlay, and if the required checks of `verify` passed.
+//! Each `find_*` function returns the reason for a rejection as the end of a sentence.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::bounds::{Bounds, overlay_digest};
+use crate::git::{Base, Repository};
+use crate::model::backup::Storage;
+use crate::model::cluster::Cluster;
+use crate::model::incident::{Action, FoundIncident, Incident, Stage};
+use crate::model::observed::BackupObject;
+use crate::plan::Proof;
+use crate::report::{BackupLine, VerdictReport, lasting};
+use crate::verify::{self, CheckName, MissingCheck, Outcome};
+use crate::workflow::recovery::request::SavedVerdict;
+use crate::workflow::recovery::sanitize::sanitize_line;
+
+/// The tolerated difference between this clock and that of the machine that wrote a verdict.
+const MAX_CLOCK_SKEW: SignedDuration = SignedDuration::from_mins(5);
+
+/// The backup that a cluster needs before it can enter a stage.
+pub(crate) struct BackupRequirement<'a> {
+    /// The stage that needs the proof.
+    pub(crate) stage: Stage,
+    pub(crate) repository: &'a Repository,
+    pub(crate) base: &'a Base,
+    /// The incident as the base has it.
+    pub(crate) merged: &'a FoundIncident,
+    /// The cluster as the base has it.
+    pub(crate) cluster: &'a Cluster,
+    pub(crate) bounds: Bounds,
+    pub(crate) now: Timestamp,
+}
+
+impl BackupRequirement<'_> {
+    /// Checks the cluster's verdict. If `confirmed_backup` is given, the verdict has to be about that Backup.
+    pub(crate) fn check_verdict(
+        &self,
+        verdicts: &[SavedVerdict],
+        confirmed_backup: Option<&str>,
+    ) -> anyhow::Result<Proof> {
+        let name = &self.incident().cluster;
+        let is_for_cluster = |saved: &&SavedVerdict| {
+            let cluster = &saved.report.cluster;
+            cluster.root == name.root && cluster.name == name.name && cluster.namespace == self.namespace()
+        };
+        let Some(SavedVerdict { file, report: verdict }) = verdicts.iter().find(is_for_cluster) else {
+            return Ok(refuted(format!("no verdict is for `{}`", name.shown())));
+        };
+        let reject = |reason: String| refuted(format!("verdict `{file}` {reason}"));
+        if let Some(reason) = self.find_identity_mismatch(verdict).or_else(|| find_check_problem(verdict)) {
+            return Ok(reject(reason));
+        }
+        let Some(backup) = verdict.backup.as_ref().filter(|backup| backup.state == "Succeeded") else {
+            return Ok(reject("names no successful Backup".to_owned()));
+        };
+        if let Some(other) = confirmed_backup.filter(|name| *name != backup.name) {
+            return Ok(reject(format!("is for Backup `{}`, not for `{other}`", backup.name)));
+        }
+        if let Some(reason) = self.find_location_mismatch(backup) {
+            return Ok(reject(format!("is for Backup `{}`, which {reason}", backup.name)));
+        }
+        let completed_at = backup.completed.as_ref().and_then(|at| at.parse().ok());
+        let age_problem = self
+            .find_age_problem(completed_at)
+            .map(|reason| format!("is for Backup `{}`, which {reason}", backup.name));
+        Ok(match self.find_change_mismatch(verdict)?.or(age_problem) {
+            Some(reason) => reject(reason),
+            None => {
+                Proof::Verdict { backup: backup.name.clone(), storage: backup.storage.clone(), at: verdict.at.clone() }
+            }
+        })
+    }
+
+    /// Rejects a verdict for another incident or stage, or with an impossible date.
+    fn find_identity_mismatch(&self, verdict: &VerdictReport) -> Option<String> {
+        let incident = self.incident();
+        if verdict.incident != incident.id || verdict.opened_at != incident.opened_at {
+            let id = sanitize_line(&verdict.incident);
+            let opened_at = sanitize_line(&verdict.opened_at);
+            let expected = format!("`{}` ({})", incident.id, incident.opened_at);
+            return Some(format!("is for incident `{id}` ({opened_at}), not for {expected}"));
+        }
+        if self.stage == Stage::Resume && verdict.stage != Stage::Protect {
+            return Some(format!("is for stage {}, not for protect", verdict.stage.word()));
+        }
+        let verified_at: Timestamp = verdict.at.parse().ok()?;
+        if verified_at > self.now.saturating_add(MAX_CLOCK_SKEW).unwrap_or(self.now) {
+            return Some(format!("is dated {verified_at}, which is in the future"));
+        }
+        let opened_at: Timestamp = incident.opened_at.parse().ok()?;
+        (verified_at < opened_at.saturating_sub(MAX_CLOCK_SKEW).unwrap_or(opened_at))
+            .then(|| format!("is dated {verified_at}, before the incident was opened ({opened_at})"))
+    }
+
+    /// Rejects a verdict from before the overlay's storages or keys changed. For a verdict without a digest, the digest
+    /// is computed from its commit.
+    fn find_change_mismatch(&self, verdict: &VerdictReport) -> anyhow::Result<Option<String>> {
+        let commit = sanitize_line(&verdict.commit);
+        let local_commit = self.repository.commit_by_id(&verdict.commit);
+        let short_id = local_commit.as_ref().map_or(commit.as_str(), |commit| commit.short());
+        let digest = match (&verdict.change, &local_commit) {
+            (Some(digest), _) => digest.clone(),
+            (None, None) => {
+                return Ok(Some(format!("is for commit `{short_id}`, which this repository does not have")));
+            }
+            (None, Some(commit)) if !self.repository.is_ancestor(commit, &self.base.commit)? => {
+                return Ok(Some(format!("is for commit `{short_id}`, which is not in `{}`", self.base.name)));
+            }
+            (None, Some(commit)) => {
+                overlay_digest(&self.repository.tree(commit)?, &self.merged.folder, self.incident().action)?
+            }
+        };
+        let message = format!("is for commit `{short_id}`: the storages or their keys changed since then");
+        Ok((digest != self.bounds.change).then_some(message))
+    }
+
+    /// Checks the Backup called `confirmed_backup`, or else the newest valid one.
+    pub(crate) fn check_backups(&self, backups: &[BackupObject], confirmed_backup: Option<&str>) -> Proof {
+        let accepted_storages = self.accepted_storages();
+        let criteria = verify::Proof {
+            incident: &self.incident().id,
+            cluster: &self.cluster.id.name,
+            storages: &accepted_storages,
+            since: self.bounds.since,
+            change: &self.bounds.change,
+            home: &self.cluster.backup,
+        };
+        let accept =
+            |backup: &BackupObject| Proof::Seen { backup: backup.meta.name.clone(), storage: backup.storage.clone() };
+        if let Some(name) = confirmed_backup {
+            let Some(backup) = backups.iter().find(|backup| backup.meta.name == name) else {
+                return refuted(format!("the cluster has no Backup `{name}` for `{}`", self.cluster.id.name));
+            };
+            return match criteria.fault(backup).or_else(|| self.find_age_problem(backup.meta.created)) {
+                Some(reason) => refuted(format!("Backup `{name}` does not count: it {reason}")),
+                None => accept(backup),
+            };
+        }
+        let valid = backups.iter().filter(|backup| criteria.is_given_by(backup));
+        if let Some(backup) = valid.max_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name))) {
+            return match self.find_age_problem(backup.meta.created) {
+                Some(reason) => refuted(format!("the newest backup there {reason}")),
+                None => accept(backup),
+            };
+        }
+        let since = self.bounds.since.map_or_else(|| self.incident().opened_at.clone(), |since| since.to_string());
+        let storage_list = accepted_storages.join("`, `");
+        refuted(format!("no Backup succeeded on `{storage_list}` since the change was merged at {since}"))
+    }
+
+    /// Rejects a Backup outside the expected S3 location. One on a volume does not show that binlogs can be stored.
+    fn find_location_mismatch(&self, backup: &BackupLine) -> Option<String> {
+        let BackupLine { storage, destination, .. } = backup;
+        let accepted_storages = self.accepted_storages();
+        if !accepted_storages.contains(storage) {
+            return Some(format!("is on `{}`, not on `{}`", sanitize_line(storage), accepted_storages.join("`, `")));
+        }
+        let s3_storage = self.cluster.backup.storages.get(storage).filter(|storage| Storage::kind(storage) == "s3");
+        if let Some(s3_storage) = s3_storage.filter(|_| destination.starts_with("s3://")) {
+            return verify::elsewhere(destination, None, s3_storage).map(|reason| sanitize_line(&reason));
+        }
+        let destination = sanitize_line(destination);
+        Some(format!("is at `{destination}`: only a backup on S3 proves a storage for binlogs"))
+    }
+
+    /// Rejects a backup that is too old for a planned move.
+    ///
+    /// The new storage starts with the binlogs that the nodes still have. A restore silently skips any gap between the
+    /// backup and those binlogs (docs/operator.md 12.4). Half of the binlog expiry is reserved for the merge.
+    fn find_age_problem(&self, taken_at: Option<Timestamp>) -> Option<String> {
+        let moves_binlogs = self.incident().action == Action::Move && self.incident().moves_binlogs();
+        let expiry_seconds = self.cluster.binlog_expiry.seconds.filter(|_| moves_binlogs)?;
+        let age = self.now.duration_since(taken_at?).as_secs();
+        let expiry_seconds = expiry_seconds.cast_signed();
+        (age > expiry_seconds / 2)
+            .then(|| format!("is {} old, and the nodes purge binlogs after {}", lasting(age), lasting(expiry_seconds)))
+    }
+
+    /// Returns the storages on which a backup counts as proof.
+    fn accepted_storages(&self) -> Vec<String> {
+        if self.stage == Stage::Failback {
+            return self.incident().old_homes();
+        }
+        let to = &self.incident().to;
+        if to.storages.is_empty() { vec![to.binlogs.clone()] } else { to.storages.clone() }
+    }
+
+    fn incident(&self) -> &Incident {
+        &self.merged.incident
+    }
+
+    fn namespace(&self) -> &str {
+        let recorded = Some(self.incident().cluster.namespace.as_str()).filter(|namespace| !namespace.is_empty());
+        recorded.or(self.cluster.id.namespace.as_deref()).unwrap_or_default()
+    }
+}
+
+/// Rejects a verdict in which a required check did not pass, or whose overall result contradicts its checks.
+fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
+    let checks: Vec<(CheckName, Outcome)> = verdict.checks.iter().map(|check| (check.name, check.outcome)).collect();
+    let check_message = |name: CheckName| {
+        let check = verdict.checks.iter().find(|check| check.name == name && check.outcome != Outcome::Passed);
+        check.map(|check| sanitize_line(&check.fact)).unwrap_or_default()
+    };
+    match verify::missing_for_resume(&checks) {
+        Some(MissingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.word())),
+        Some(MissingCheck::Says(name, outcome)) => {
+            let check = name.word();
+            let message = check_message(name);
+            Some(match outcome {
+                Outcome::Failed => format!("says that check `{check}` failed: {message}"),
+                Outcome::Waiting => format!("says that check `{check}` was still waiting: {message}"),
+                Outcome::CannotTell | Outcome::Passed => format!("could not tell check `{check}`: {message}"),
+            })
+        }
+        None => {
+            let worst = checks.iter().map(|(_, outcome)| *outcome).max()?;
+            let overall = verdict.verdict;
+            (overall != worst).then(|| format!("says `{}`, but its checks say `{}`", overall.word(), worst.word()))
+        }
+    }
+}
+
+pub(crate) fn refuted(message: String) -> Proof {
+    Proof::Refuted { fact: message }
+}

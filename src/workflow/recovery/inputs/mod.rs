@@ -1,0 +1,158 @@
+//! Collects the input of the planner: its request, and a [`Subject`] with everything that it needs about each cluster.
+
+mod secrets;
+mod target;
+
+use anyhow::Context as _;
+use jiff::Timestamp;
+
+use super::base::without_incident::BaseWithoutIncident;
+use super::base::{BaseState, BuiltRoot};
+use super::config::work_tree_config_with_target;
+use super::evidence::collect::attach_backup_proofs;
+use super::evidence::failed_storages::{FailedStorage, find_failed_storages, find_repair_evidence};
+use super::evidence::live_backups::LiveBackups;
+use super::request::RecoveryRequest;
+use super::selection::clusters::SelectedCluster;
+use super::selection::incident::ResolvedIncident;
+use crate::failure::{Failure, usage};
+use crate::model::cluster::Cluster;
+use crate::model::config::Config;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::name::object_name;
+use crate::model::object::Object;
+use crate::model::target::Target;
+use crate::model::version::{Rules, Version};
+use crate::plan::{self, LeftStorage, Proof, Subject};
+use crate::render::proof::produced_secrets;
+use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
+use target::resolve_target;
+
+/// Returns a subject for each selected cluster, in the same order.
+pub(crate) fn collect_subjects(
+    state: &BaseState,
+    without_incident: &BaseWithoutIncident,
+    selected: &[SelectedCluster],
+    resolved: &ResolvedIncident,
+    now: Timestamp,
+) -> anyhow::Result<Vec<Subject>> {
+    let ids = selected.iter().map(|selected_cluster| selected_cluster.id.clone()).collect();
+    let live = LiveBackups::new(state, &ids);
+    let failed_storages = find_failed_storages(state, resolved);
+
+    let mut subjects = Vec::new();
+    for selected_cluster in selected {
+        let subject = build_subject(state, &live, without_incident, selected_cluster, resolved, &failed_storages)
+            .with_context(|| format!("failed to plan for `{}`", selected_cluster.id.short()))?;
+        subjects.push(subject);
+    }
+
+    attach_backup_proofs(&mut subjects, state, &live, resolved, now)?;
+    live.count_by_storage(&mut subjects, resolved.stage)?;
+    Ok(subjects)
+}
+
+fn build_subject(
+    state: &BaseState,
+    live: &LiveBackups,
+    without_incident: &BaseWithoutIncident,
+    selected_cluster: &SelectedCluster,
+    resolved: &ResolvedIncident,
+    failed_storages: &[FailedStorage],
+) -> anyhow::Result<Subject> {
+    let current = state.cluster(&selected_cluster.id).cloned().context("the cluster is gone from the base")?;
+    let earlier_incidents =
+        without_incident.prerequisites(&selected_cluster.id).map(|merged| merged.incident.clone()).collect();
+    let without_overlay = without_incident
+        .clusters_of(&current.id.root)
+        .iter()
+        .find(|cluster| cluster.id == selected_cluster.id)
+        .cloned()
+        .context("the cluster is gone without the overlay")?;
+
+    let BuiltRoot { root, built, .. } = state.root(&selected_cluster.id.root)?;
+    let objects: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
+    let entry = state.config.cluster(&current.id);
+    let merged = state.incidents_of(&selected_cluster.id);
+    let incidents = || merged.iter().map(|merged| &merged.incident);
+    let is_current = |incident: &&Incident| incident.id == resolved.id.as_str();
+    let secrets = produced_secrets(&objects, current.id.namespace.as_deref());
+    let has_same_name =
+        |cluster: &Cluster| cluster.id.name == current.id.name && cluster.id.namespace != current.id.namespace;
+    let has_name_clash = state.clusters_of(&current.id.root).iter().any(has_same_name);
+
+    let target = resolve_target(state, entry, resolved, &without_overlay, has_name_clash)?;
+    let work_tree_config = match &target {
+        Some(Target::Listed(name))
+            if state.request.config.is_none() && !without_overlay.backup.storages.contains_key(name) =>
+        {
+            work_tree_config_with_target(state.repository, name)
+        }
+        _ => None,
+    };
+    let targets = state.config.targets.keys().chain(entry.into_iter().flat_map(|entry| entry.targets.keys()));
+    let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref());
+    let failed_storages = failed_storages.iter().map(|FailedStorage { storage, incident }| {
+        Ok(LeftStorage { returned: find_repair_evidence(state, live, storage, incident, &current)?, ..storage.clone() })
+    });
+    Ok(Subject {
+        storage: selected_cluster.storage.clone(),
+        rules: rules(state.request.operator_version, &state.config, &current)?,
+        owners: root.owners().cloned().collect(),
+        renamed_secrets,
+        foreign_secrets: secrets_in_other_namespaces(&objects, current.id.namespace.as_deref()),
+        secrets,
+        has_namesake: has_name_clash,
+        has_empty_binlog_place: entry.and_then(|entry| entry.binlogs_empty) == Some(true),
+        incident_in_base: incidents().find(is_current).cloned(),
+        history: incidents().filter(|incident| !is_current(incident)).cloned().collect(),
+        below: earlier_incidents,
+        proof: Proof::Word,
+        held: None,
+        backups_unknown: None,
+        ending: Vec::new(),
+        left: failed_storages.collect::<anyhow::Result<_>>()?,
+        targets: targets.cloned().collect(),
+        own_config: work_tree_config.map(|path| path.to_string_lossy().into_owned()),
+        target,
+        bare: without_overlay,
+        current,
+    })
+}
+
+/// Returns the operator's behaviour for a cluster, or refuses an invalid or unsupported version.
+///
+/// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version is its `crVersion`.
+/// Without either, `apiVersion` is used, which contains the version in 1.10 and 1.11.
+// RENAME: resolve_operator_rules
+pub fn rules(requested: Option<Version>, config: &Config, cluster: &Cluster) -> Result<Rules, Failure> {
+    let parse = |text: Option<&String>| text.map(|text| Version::parse(text)).transpose();
+    let configured = parse(config.cluster(&cluster.id).and_then(|entry| entry.operator_version.as_ref()))?;
+    let from_api_version = || {
+        let version = cluster.carrier.object.version.strip_prefix('v')?.replace('-', ".");
+        Version::parse(&version).ok().filter(|_| requested.or(configured).is_none())
+    };
+    Rules::new(requested.or(configured), parse(cluster.cr_version.as_ref())?.or_else(from_api_version))
+}
+
+/// Returns the planner's settings that apply to all clusters.
+pub(crate) fn planner_request(request: &RecoveryRequest, incident: &ResolvedIncident) -> anyhow::Result<plan::Request> {
+    let needs_backup = [Stage::Resume, Stage::Failback].contains(&incident.stage);
+    let is_rotation = incident.action == Action::Rotate;
+    if incident.action == Action::Move && request.target.retention.is_some() {
+        return Err(usage("a move keeps the retention of each schedule").hint("leave out --retention").into());
+    }
+    let confirmed = request.incident.confirmed_backup.as_deref().map(|name| object_name("Backup", name)).transpose()?;
+    Ok(plan::Request {
+        action: incident.action,
+        stage: incident.stage,
+        incident: incident.id.clone(),
+        opened_at: incident.opened_at.clone(),
+        cause: incident.cause.clone(),
+        scope: request.selection.scope,
+        retention: request.target.retention,
+        confirmed_backup: confirmed.filter(|_| needs_backup),
+        new_secret: request.target.credentials_secret.clone().filter(|_| is_rotation),
+        key_expires: request.target.key_expires,
+    })
+}

@@ -1,0 +1,106 @@
+//! Resolves the name of the target into the storage settings for one cluster.
+
+use anyhow::Context as _;
+
+use crate::failure::usage;
+use crate::model::cluster::Cluster;
+use crate::model::config::ClusterEntry;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::target::Target;
+use crate::model::target_entry::{TargetEntry, TargetType, WrittenAs};
+use crate::model::yaml;
+use crate::plan::kept_target;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::selection::incident::ResolvedIncident;
+
+/// Returns the target of a cluster, or `None` if the stage needs none.
+///
+/// The sources are, in order: the request, `leeward.yaml`, the merged overlay, and the cluster's existing storages.
+pub(super) fn resolve_target(
+    state: &BaseState,
+    entry: Option<&ClusterEntry>,
+    resolved: &ResolvedIncident,
+    cluster: &Cluster,
+    has_name_clash: bool,
+) -> anyhow::Result<Option<Target>> {
+    if resolved.action == Action::Rotate || resolved.stage != Stage::Protect {
+        return Ok(None);
+    }
+    let find_configured =
+        |name: &str| entry.and_then(|entry| entry.targets.get(name)).or_else(|| state.config.targets.get(name));
+    if let Some(inline) = &state.request.target.inline {
+        let named = state.request.target.name.as_deref().and_then(find_configured);
+        if matches!(inline, Target::Filesystem(_)) && named.is_some_and(|named| named.r#type == TargetType::S3) {
+            return Err(usage("`--size` is for volumes, but `--to` names an S3 target")
+                .hint("leave out --size")
+                .into());
+        }
+        return Ok(Some(keep_buffer_name(state, resolved, inline.clone())));
+    }
+    if state.request.target.credentials_secret.is_some() {
+        return Err(usage("`--credentials-secret` needs `--endpoint`, or a rotation")
+            .hint(Hint::flag("--action", "rotate"))
+            .into());
+    }
+    let name = state.target.as_deref().context("no target was found out")?;
+    let definition = find_configured(name)
+        .cloned()
+        .or_else(|| read_target_from_overlay(state, resolved, cluster, has_name_clash, name));
+    let target = match definition {
+        Some(definition) => definition.target(name, WrittenAs::Fields)?,
+        None => Target::Listed(name.to_owned()),
+    };
+    match (&target, resolved.action) {
+        (Target::Filesystem(_), Action::Move) => {
+            Err(usage(format!("target `{name}` is for volumes, but a move needs S3"))
+                .hint(Hint::flag("--to", placeholder("S3TARGET")))
+                .into())
+        }
+        (Target::S3(_), Action::Buffer) | (Target::Filesystem(_), Action::Failover) => {
+            Err(usage(format!("target `{name}` cannot be used for a {}", resolved.action.word()))
+                .hint(action_mismatch_hint(state, resolved, name))
+                .into())
+        }
+        _ => Ok(Some(target)),
+    }
+}
+
+/// Suggests a new incident if the unsuitable action comes from the open one, and otherwise dropping `--action`.
+fn action_mismatch_hint(state: &BaseState, resolved: &ResolvedIncident, target: &str) -> Hint {
+    let is_current =
+        |incident: &&Incident| incident.id == resolved.id.as_str() && state.request.incident.action.is_none();
+    let merged = state.incidents_in_base().find(is_current).map(|incident| &incident.to.storages);
+    let storages = merged.or_else(|| resolved.known.iter().find(is_current).map(|incident| &incident.from.storages));
+    match storages.and_then(|storages| storages.first()) {
+        Some(storage) => {
+            SuggestedCommand::leeward(Subcommand::Plan).flag("--storage", storage).flag("--to", target).into()
+        }
+        None => "leave out --action".into(),
+    }
+}
+
+/// Gives an unnamed volume target the name that it has in the open incident.
+fn keep_buffer_name(state: &BaseState, resolved: &ResolvedIncident, mut inline: Target) -> Target {
+    let open = resolved.known.iter().find(|incident| incident.id == resolved.id.as_str());
+    if let (Target::Filesystem(buffer), None, Some(open)) = (&mut inline, &state.request.target.name, open) {
+        buffer.name.clone_from(&open.to.target);
+    }
+    inline
+}
+
+/// Reads a target back from the merged overlay. A target that was defined with flags is stored nowhere else.
+fn read_target_from_overlay(
+    state: &BaseState,
+    resolved: &ResolvedIncident,
+    cluster: &Cluster,
+    has_name_clash: bool,
+    target: &str,
+) -> Option<TargetEntry> {
+    let merged =
+        state.merged_overlay(&resolved.id, &cluster.id).filter(|merged| merged.incident.to.target == target)?;
+    let patch = state.files.read(merged.folder.join("backup-patch.yaml").ok()?.as_str()).ok()?;
+    let patch = yaml::documents(std::str::from_utf8(&patch).ok()?).ok()?.pop()?;
+    kept_target(&patch, &merged.incident, (&cluster.id, has_name_clash))
+        .filter(|_| !cluster.backup.storages.contains_key(target))
+}

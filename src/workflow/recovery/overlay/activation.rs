@@ -1,0 +1,215 @@
+//! Activates overlays by adding an entry to the kustomization of their root.
+//!
+//! The entry can go into `components` or `patches`. Each method is tried in turn: the overlay is rendered, the root is
+//! built, and the first result that matches the plan is kept.
+
+use anyhow::Context as _;
+
+use super::editor::{ActivatedCluster, PlannedOverlay, RootEditor};
+use super::overriding_field::explain_mismatch;
+use super::removal::remove_overlay;
+use crate::builder::Extent;
+use crate::failure::{Kind, kind_of, refused};
+use crate::kustomize::files::Files as _;
+use crate::model::cluster::Cluster;
+use crate::model::path::RepoPath;
+use crate::model::yaml::has_same_values;
+use crate::render::overlay::{ActivationMethod, FILES, Overlay, Site, patch_target, render};
+use crate::render::proof::Mismatch;
+use crate::render::yaml_edit;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
+
+/// An activation method, and the position of the overlay's entry in its list.
+#[derive(Clone, Copy)]
+struct Candidate {
+    method: ActivationMethod,
+    /// Whether a merged entry stays ahead of entries that were added after it. Otherwise it goes last.
+    keeps_position: bool,
+}
+
+/// The reason why a candidate does not work.
+enum Rejection {
+    /// The build with these changes differs from the plan.
+    Mismatch(Box<Mismatch>, FileChanges),
+    /// The patch cannot be rendered for this method, or does not build.
+    Unrenderable(String),
+}
+
+enum AttemptOutcome {
+    /// The candidate keeps the position of an entry that the base does not have.
+    NotApplicable,
+    Accepted(ActivatedCluster),
+    Rejected(Rejection),
+}
+
+impl RootEditor<'_> {
+    /// Activates the overlays in order, and returns their clusters and the changed files.
+    pub(crate) fn activate(&self) -> anyhow::Result<(Vec<ActivatedCluster>, FileChanges)> {
+        let mut changes = FileChanges::new();
+        let overlays = &self.root.overlays;
+
+        let mut activated = Vec::new();
+        for count in 1..=overlays.len() {
+            activated.push(self.activate_last(&overlays[..count], &mut changes)?);
+        }
+        Ok((activated, changes))
+    }
+
+    /// Activates the last of `overlays` with the first candidate that also keeps the earlier ones in effect.
+    fn activate_last(
+        &self,
+        overlays: &[PlannedOverlay],
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<ActivatedCluster> {
+        let mut candidates = Vec::new();
+        for &method in self.methods {
+            candidates.push(Candidate { method, keeps_position: true });
+            candidates.push(Candidate { method, keeps_position: false });
+        }
+
+        let mut fallback_reason: Option<String> = None;
+        for (index, &candidate) in candidates.iter().enumerate() {
+            let rejection = match self.try_candidate(overlays, candidate, changes)? {
+                AttemptOutcome::Accepted(activated) => return Ok(ActivatedCluster { fallback_reason, ..activated }),
+                AttemptOutcome::Rejected(rejection) if !candidate.keeps_position => rejection,
+                AttemptOutcome::Rejected(_) | AttemptOutcome::NotApplicable => continue,
+            };
+
+            let is_last = index + 1 == candidates.len();
+            fallback_reason = Some(match rejection {
+                Rejection::Mismatch(mismatch, changes) if is_last => {
+                    return Err(explain_mismatch(self, overlays, &changes, &mismatch)?.into());
+                }
+                Rejection::Unrenderable(message) if is_last => {
+                    return Err(refused(message).hint(Hint::flag("--activation", "auto")).into());
+                }
+                Rejection::Mismatch(mismatch, _) => {
+                    let Mismatch { object, path, .. } = *mismatch;
+                    format!("with a component, `{object}` would differ from the plan at `{path}`")
+                }
+                Rejection::Unrenderable(message) => message,
+            });
+        }
+        Err(refused("no activation was tried").into())
+    }
+
+    /// Tries a candidate for the last of `overlays`. Updates `changes` only if it is accepted.
+    fn try_candidate(
+        &self,
+        overlays: &[PlannedOverlay],
+        candidate: Candidate,
+        changes: &mut FileChanges,
+    ) -> anyhow::Result<AttemptOutcome> {
+        let overlay = overlays.last().context("no cluster to activate")?;
+
+        let mut without_overlay = changes.clone();
+        match overlay.merged {
+            Some(merged) => remove_overlay(merged, &self.root.kustomization, self.files, &mut without_overlay)?,
+            None if candidate.keeps_position => return Ok(AttemptOutcome::NotApplicable),
+            None => {}
+        }
+        self.refuse_occupied(&overlay.folder, &without_overlay)?;
+
+        let patch_input = match self.build_patch_input(candidate.method, &overlay.plan.cluster.id, &without_overlay)? {
+            Ok(cluster) => cluster,
+            Err(message) => return Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(message))),
+        };
+
+        let has_fallback = candidate.method == ActivationMethod::Component || candidate.keeps_position;
+        let reject_or_fail = |error: anyhow::Error| {
+            if has_fallback && kind_of(&error) == Kind::Refused {
+                Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(error.root_cause().to_string())))
+            } else {
+                Err(error)
+            }
+        };
+
+        let with_overlay = match self.add_overlay(overlay, &patch_input, candidate, changes, without_overlay) {
+            Ok(Some(changes)) => changes,
+            Ok(None) => return Ok(AttemptOutcome::NotApplicable),
+            Err(error) => return reject_or_fail(error),
+        };
+        let built = match self.build(&with_overlay, Extent::Whole) {
+            Ok(built) => built,
+            Err(error) => return reject_or_fail(error.context("failed to build the result")),
+        };
+        if let Err(mismatch) = self.prove_build(overlays, &built) {
+            return Ok(AttemptOutcome::Rejected(Rejection::Mismatch(mismatch, with_overlay)));
+        }
+
+        *changes = with_overlay;
+        Ok(AttemptOutcome::Accepted(self.record_activation(overlay.plan, Some(candidate.method), &built)))
+    }
+
+    /// Renders an overlay and its entry, and returns all resulting changes. `without_overlay` is `changes` with the
+    /// merged overlay removed. Returns `None` if the candidate keeps the position of an entry that does not exist.
+    fn add_overlay(
+        &self,
+        planned: &PlannedOverlay,
+        patch_input: &Cluster,
+        candidate: Candidate,
+        changes: &FileChanges,
+        without_overlay: FileChanges,
+    ) -> anyhow::Result<Option<FileChanges>> {
+        let PlannedOverlay { plan, folder, .. } = planned;
+        let incident = plan.incident.as_ref().context("the plan was refused")?;
+        let cluster_name = plan.cluster.id.short();
+        let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
+        let render_with = |target| {
+            let site = Site { root: &plan.cluster.id.root, folder, shown: &cluster_name, target };
+            render(&site, incident, &spec_changes, patch_input, candidate.method)
+        };
+        let kustomization = &self.root.kustomization;
+        let prior_changes = if candidate.keeps_position { changes } else { &without_overlay };
+        let bytes = read_with_changes(self.files, kustomization, prior_changes)?;
+
+        // A merged overlay whose target has the plain namespace is not changed for that reason alone.
+        let is_merged = |overlay: &Overlay| match candidate.method {
+            ActivationMethod::Component => self.has_files(overlay),
+            ActivationMethod::Append => yaml_edit::insert(&bytes, &overlay.item).is_ok_and(|edited| edited == bytes),
+        };
+        let exact =
+            candidate.keeps_position.then(|| render_with(patch_target(&patch_input.carrier.object))).transpose()?;
+        let overlay = match exact {
+            Some(overlay) if is_merged(&overlay) => overlay,
+            _ => render_with(self.choose_target(patch_input))?,
+        };
+
+        let edited =
+            yaml_edit::insert(&bytes, &overlay.item).with_context(|| format!("failed to edit `{kustomization}`"))?;
+        if candidate.keeps_position && edited != bytes {
+            return Ok(None);
+        }
+
+        // Rendering the same overlay again must not undo the work of a formatter.
+        if candidate.keeps_position && self.has_files(&overlay) {
+            return Ok(Some(changes.clone()));
+        }
+
+        let mut changes = without_overlay;
+        changes.extend(overlay.files.into_iter().map(|(path, bytes)| (path, Some(bytes))));
+        changes.insert(kustomization.clone(), Some(edited));
+        Ok(Some(changes))
+    }
+
+    /// Returns whether the base has the files of an overlay, in any formatting.
+    fn has_files(&self, overlay: &Overlay) -> bool {
+        overlay.files.iter().all(|(path, rendered)| {
+            self.files.read(path.as_str()).is_ok_and(|existing| has_same_values(&existing, rendered))
+        })
+    }
+
+    /// Refuses to overwrite a file in the overlay's folder that leeward did not write.
+    fn refuse_occupied(&self, folder: &RepoPath, without_overlay: &FileChanges) -> anyhow::Result<()> {
+        let files = with_changes(self.files, without_overlay);
+        for name in FILES {
+            let path = folder.join(name)?;
+            if files.entry(path.as_str())?.is_some() {
+                let message = format!("`{path}` already exists, and leeward did not write it");
+                return Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))).into());
+            }
+        }
+        Ok(())
+    }
+}

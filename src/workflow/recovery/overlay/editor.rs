@@ -1,0 +1,87 @@
+//! The state for editing one root. Adding an overlay and cleaning one up both use it to build and check their result.
+
+use super::proof::prove_plans;
+use crate::builder::{Builder, Built, Extent};
+use crate::kustomize::files::Files;
+use crate::model::incident::FoundIncident;
+use crate::model::path::RepoPath;
+use crate::plan::ClusterPlan;
+use crate::redact::secret_values;
+use crate::render::overlay::ActivationMethod;
+use crate::render::proof::Mismatch;
+use crate::workflow::recovery::base::BuiltRoot;
+use crate::workflow::recovery::changes::{FileChanges, with_changes};
+
+/// Edits and builds one root. It is independent of other roots, so several can run in parallel.
+pub(crate) struct RootEditor<'a> {
+    /// The files of the base, including the changes to the roots that this one includes.
+    pub files: &'a dyn Files,
+    pub builder: &'a Builder,
+    /// The activation methods to try, in order.
+    pub methods: &'static [ActivationMethod],
+    pub root: &'a PlannedRoot<'a>,
+}
+
+/// A root with the overlays to add to it.
+pub(crate) struct PlannedRoot<'a> {
+    /// The root in the base.
+    pub built: &'a BuiltRoot,
+    pub kustomization: RepoPath,
+    /// The number of kustomizations that read this one, including itself.
+    pub reader_count: usize,
+    pub overlays: Vec<PlannedOverlay<'a>>,
+}
+
+/// The overlay to write for one cluster.
+pub(crate) struct PlannedOverlay<'a> {
+    pub plan: &'a ClusterPlan,
+    pub folder: RepoPath,
+    /// The overlay of the same incident that is already in the base.
+    pub merged: Option<&'a FoundIncident>,
+}
+
+/// A cluster whose change is in effect in a build that matches the plan.
+pub(crate) struct ActivatedCluster {
+    /// `None` if the change is in the cluster's own manifest.
+    pub method: Option<ActivationMethod>,
+    /// The reason why the preferred method was rejected.
+    pub fallback_reason: Option<String>,
+    /// The cluster's YAML in the build of the base.
+    pub before: String,
+    /// The cluster's YAML in the build of the result.
+    pub after: String,
+    /// The values to redact from `before` and `after`.
+    pub secrets: Vec<String>,
+}
+
+impl RootEditor<'_> {
+    /// Records the YAML of a cluster in the base and in `built`, for the report's diff.
+    pub(crate) fn record_activation(
+        &self,
+        plan: &ClusterPlan,
+        method: Option<ActivationMethod>,
+        built: &Built,
+    ) -> ActivatedCluster {
+        let find_yaml_and_secrets = |built: &Built| {
+            let found = built.objects.iter().find(|built| built.object.id == plan.cluster.carrier.object);
+            found.map(|built| (built.text.clone(), secret_values(&built.object.value))).unwrap_or_default()
+        };
+        let (before, mut secrets) = find_yaml_and_secrets(&self.root.built.built);
+        let (after, secrets_after) = find_yaml_and_secrets(built);
+        secrets.extend(secrets_after);
+        ActivatedCluster { method, fallback_reason: None, before, after, secrets }
+    }
+
+    /// Checks that `built` differs from the base exactly as the plans of `overlays` require.
+    pub(crate) fn prove_build(&self, overlays: &[PlannedOverlay], built: &Built) -> Result<(), Box<Mismatch>> {
+        prove_plans(&overlays.iter().map(|overlay| overlay.plan).collect::<Vec<_>>(), &self.root.built.built, built)
+    }
+
+    /// Builds the root with `changes`. A whole build also gets the controller's namespace and variables.
+    pub(crate) fn build(&self, changes: &FileChanges, extent: Extent) -> anyhow::Result<Built> {
+        let files = with_changes(self.files, changes);
+        let root = &self.root.built.root;
+        let built = self.builder.build(&files, &root.path, root.restrictor, extent)?;
+        Ok(if extent == Extent::Whole { built.applied(root) } else { built })
+    }
+}

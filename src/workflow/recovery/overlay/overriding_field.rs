@@ -1,0 +1,123 @@
+//! Explains why an overlay has no effect. It builds the root without each field of its kustomization in turn, to find
+//! the one that overrides the patch.
+
+use serde_json::Value;
+
+use super::editor::{PlannedOverlay, RootEditor};
+use crate::builder::Extent;
+use crate::discovery::kustomization::Kustomization;
+use crate::failure::{Failure, refused};
+use crate::render::overlay::ActivationMethod;
+use crate::render::proof::Mismatch;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+
+/// The fields that run after the root's own patches, in the order of a build (docs/kustomize.md 1.1).
+const LATE_FIELDS: [&str; 14] = [
+    "namespace",
+    "namePrefix",
+    "nameSuffix",
+    "labels",
+    "commonLabels",
+    "commonAnnotations",
+    "patchesJson6902",
+    "replicas",
+    "images",
+    "replacements",
+    "transformers",
+    "vars",
+    "configurations",
+    "patches",
+];
+
+/// Returns a refusal with the expected and actual values, and the field that overrides the patch.
+pub(crate) fn explain_mismatch(
+    editor: &RootEditor,
+    overlays: &[PlannedOverlay],
+    changes: &FileChanges,
+    mismatch: &Mismatch,
+) -> anyhow::Result<Failure> {
+    // Collections and container options may contain credentials, so their values are not shown.
+    let describe = |value: &Option<Value>| match value {
+        None => "nothing".to_owned(),
+        Some(Value::Object(_)) => "a mapping".to_owned(),
+        Some(Value::Array(_)) => "a list".to_owned(),
+        Some(_) if mismatch.path.contains("containerOptions") => "a value".to_owned(),
+        Some(value) => format!("`{value}`"),
+    };
+    let message = format!(
+        "`{}` would have {} at `{}`, but the plan wants {} ({})",
+        mismatch.object,
+        describe(&mismatch.found),
+        mismatch.path,
+        describe(&mismatch.wanted),
+        mismatch.condition
+    );
+    let file = &editor.root.kustomization;
+    let bytes = read_with_changes(editor.files, file, changes)?;
+    Ok(match find_overriding_field(editor, overlays, changes, mismatch)? {
+        Some(field) => {
+            let line = find_line(&bytes, &field).map(|line| format!(":{line}")).unwrap_or_default();
+            refused(format!(
+                "{message}: `{field}` ({file}{line}) overrides the patch, because kustomize applies it later"
+            ))
+            .hint(format!("remove `{}` from `{field}` in {file}", mismatch.path))
+        }
+        None => {
+            refused(format!("{message}: a later build step of `{}` overrides the patch", editor.root.built.root.path))
+                .hint(SuggestedCommand::leeward(Subcommand::Build).operand(editor.root.built.root.path.as_str()))
+        }
+    })
+}
+
+/// Returns the field without which the change takes effect.
+fn find_overriding_field(
+    editor: &RootEditor,
+    overlays: &[PlannedOverlay],
+    changes: &FileChanges,
+    mismatch: &Mismatch,
+) -> anyhow::Result<Option<String>> {
+    let file = &editor.root.kustomization;
+    let kustomization = Kustomization::parse(file, &read_with_changes(editor.files, file, changes)?)?;
+    // If the overlay is one of the patches, a build without them proves nothing about the others.
+    let contains_overlay = |field: &str| field == "patches" && editor.methods != [ActivationMethod::Component];
+    for field in LATE_FIELDS.into_iter().filter(|field| !contains_overlay(field)) {
+        let Some(edited) = remove_field(&kustomization, field)? else { continue };
+        let mut changes = changes.clone();
+        changes.insert(file.clone(), Some(edited));
+        let Ok(built) = editor.build(&changes, Extent::Whole) else { continue };
+        let is_fixed = match editor.prove_build(overlays, &built) {
+            Ok(()) => true,
+            Err(next) => is_next_mismatch(&next, mismatch),
+        };
+        if is_fixed {
+            return Ok(Some(field.to_owned()));
+        }
+    }
+    Ok(None)
+}
+
+/// Returns whether `next` is another mismatch in the same object, which means that `before` is fixed.
+fn is_next_mismatch(next: &Mismatch, before: &Mismatch) -> bool {
+    next.object == before.object
+        && !next.path.is_empty()
+        && (next.condition != before.condition || next.path != before.path)
+}
+
+/// Returns the kustomization without `field`, or `None` if it has no such field. The result is JSON, for a trial build.
+fn remove_field(kustomization: &Kustomization, field: &str) -> anyhow::Result<Option<Vec<u8>>> {
+    let mut fields = kustomization.fields.clone();
+    fields.retain(|name, _| !name.eq_ignore_ascii_case(field));
+    let had_field = fields.len() < kustomization.fields.len();
+    Ok(if had_field { Some(serde_json::to_vec(&fields)?) } else { None })
+}
+
+/// Returns the line, from 1, on which a field of the kustomization starts.
+fn find_line(bytes: &[u8], field: &str) -> Option<usize> {
+    let text = String::from_utf8_lossy(bytes);
+    let starts_field = |line: &str| {
+        line.get(..field.len()).is_some_and(|start| start.eq_ignore_ascii_case(field))
+            && line[field.len()..].starts_with(':')
+    };
+    text.lines().position(starts_field).map(|index| index + 1)
+}

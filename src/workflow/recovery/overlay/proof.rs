@@ -1,0 +1,37 @@
+//! Compares the build of a changed root with the plans of its clusters.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::builder::Built;
+use crate::model::incident::Stage;
+use crate::model::object::Object;
+use crate::plan::ClusterPlan;
+use crate::render::proof::{Claim, Mismatch, prove};
+
+/// Checks that `built` differs from `base` exactly as the plans require.
+pub(crate) fn prove_plans(plans: &[&ClusterPlan], base: &Built, built: &Built) -> Result<(), Box<Mismatch>> {
+    let declared: BTreeSet<String> = plans.iter().flat_map(|plan| declared_secrets(plan)).collect();
+    let before: Vec<&Object> = base.objects.iter().map(|built| &built.object).collect();
+    let after: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
+
+    prove(&Claim { plans, before: &before, after: &after, declared: &declared })
+}
+
+/// Returns the Secrets that the plan's storages refer to. The user named them, so the build need not contain them.
+fn declared_secrets(plan: &ClusterPlan) -> Vec<String> {
+    let Some(incident) = &plan.incident else { return Vec::new() };
+
+    let mut secrets = Vec::new();
+    for (name, storage) in &plan.desired.storages {
+        let is_target = incident.to.storages.contains(name) || incident.to.binlogs == *name;
+        // A failback keeps every storage of the base.
+        if is_target || incident.stage == Stage::Failback {
+            let ca_secret = storage.value.pointer("/s3/caBundle/name").and_then(Value::as_str);
+            secrets.extend(storage.credentials_secret().map(str::to_owned));
+            secrets.extend(ca_secret.map(str::to_owned));
+        }
+    }
+    secrets
+}

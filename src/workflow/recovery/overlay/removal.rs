@@ -1,0 +1,47 @@
+//! Removes a merged overlay from its root.
+
+use anyhow::Context as _;
+
+use crate::kustomize::files::{Entry, Files};
+use crate::model::incident::FoundIncident;
+use crate::model::path::RepoPath;
+use crate::render::overlay::FILES;
+use crate::render::yaml_edit;
+use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
+
+/// Deletes the files of an overlay, and its entry in the kustomization of its root.
+pub(crate) fn remove_overlay(
+    merged: &FoundIncident,
+    kustomization: &RepoPath,
+    files: &dyn Files,
+    changes: &mut FileChanges,
+) -> anyhow::Result<()> {
+    deactivate_overlay(merged, kustomization, files, changes)?;
+    for name in FILES {
+        let path = merged.folder.join(name)?;
+        if let Some(Entry::File { .. }) = files.entry(path.as_str())? {
+            changes.insert(path, None);
+        }
+    }
+    Ok(())
+}
+
+/// Removes the entry of an overlay from the kustomization of its root. Returns whether there was one.
+pub(crate) fn deactivate_overlay(
+    overlay: &FoundIncident,
+    kustomization: &RepoPath,
+    files: &dyn Files,
+    changes: &mut FileChanges,
+) -> anyhow::Result<bool> {
+    let mut text = read_with_changes(files, kustomization, changes)?;
+    let mut was_active = false;
+    for item in overlay.items() {
+        let edited = yaml_edit::take_back(&text, &item)
+            .with_context(|| format!("failed to take `{item}` out of `{kustomization}`"))?;
+        was_active |= edited.is_some();
+        text = edited.unwrap_or(text);
+    }
+
+    changes.insert(kustomization.clone(), Some(text));
+    Ok(was_active)
+}

@@ -1,0 +1,158 @@
+//! Removes a kustomization that leeward created together with the last overlay, or reports why it stays.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use super::objects::PlainObjects;
+use super::{build_manifests, is_refusal, list_paths};
+use crate::builder::Extent;
+use crate::discovery::kustomization::Kustomization;
+use crate::discovery::{CreatedKustomization, Root, SurveyedTree};
+use crate::failure::refused;
+use crate::git::{Landing, Tree};
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::plan::Plan;
+use crate::redact;
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::changes::with_changes;
+use crate::workflow::recovery::{Proven, group_by_root};
+
+/// Adds the removal of created kustomizations to a proven cleanup. Returns a finding for each one, removed or not.
+pub(crate) fn remove_created_kustomizations(
+    state: &BaseState,
+    tree: &Tree<'_>,
+    plan: &Plan,
+    proven: &mut Proven,
+) -> anyhow::Result<Vec<Finding>> {
+    let created = find_created(state, plan)?;
+    if created.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let files = with_changes(state.files, &proven.changes);
+    let paths = list_paths(&files, &RepoPath::default())?;
+    let cleaned = SurveyedTree::read(&files, &paths, &tree.remote_addresses()?)?;
+
+    let mut findings = Vec::new();
+    for file in created {
+        let folder = file.parent();
+        match check_removable(state, plan, &cleaned, &file) {
+            Ok(()) => {
+                let message =
+                    format!("`{file}`, which leeward created, is removed: `{folder}` is a plain folder again");
+                findings.push(Finding::note("kustomization-removed", message));
+                proven.before.insert(file.clone(), state.files.read(file.as_str())?.to_vec());
+                proven.changes.insert(file, None);
+            }
+            Err(reason) if is_refusal(&reason) => {
+                let message = format!(
+                    "`{file}`, which leeward created, stays: {reason:#}; \
+                     a new manifest in `{folder}` is deployed only if `resources` lists it"
+                );
+                findings.push(Finding::warn("kustomization-stays", redact::text(&message)));
+            }
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(findings)
+}
+
+/// Returns the kustomizations of the plan's roots that leeward created.
+fn find_created(state: &BaseState, plan: &Plan) -> anyhow::Result<Vec<RepoPath>> {
+    let mut files = Vec::new();
+    for (folder, plans) in group_by_root(plan) {
+        let mut created = CreatedKustomization::read(state.files, folder)?;
+
+        // A formatter may have dropped leeward's comment during the incident.
+        if created.is_none()
+            && let Some(overlay) =
+                plans.iter().find_map(|(_, planned)| state.merged_overlay(&plan.incident, &planned.cluster.id))
+        {
+            created = read_when_added(state, plan, folder, &overlay.folder.join("incident.yaml")?)?;
+        }
+
+        if created.is_some() {
+            files.extend(state.root(folder)?.root.kustomization.clone());
+        }
+    }
+    Ok(files)
+}
+
+/// Reads the created kustomization of `folder` from the commit that added `file` to the base, if the clone has that commit.
+fn read_when_added(
+    state: &BaseState,
+    plan: &Plan,
+    folder: &RepoPath,
+    file: &RepoPath,
+) -> anyhow::Result<Option<CreatedKustomization>> {
+    let landing = state.repository.landing(&state.base.commit, file.as_str(), plan.incident.as_str(), &|_| true)?;
+    let Landing::Stands { commit, merge } = landing else { return Ok(None) };
+    let Some(commit) = merge.or(commit) else { return Ok(None) };
+
+    CreatedKustomization::read(&state.repository.tree(&commit)?, folder)
+}
+
+/// Refuses unless the folder of `file` deploys the same objects without that kustomization.
+fn check_removable(state: &BaseState, plan: &Plan, cleaned: &SurveyedTree<'_>, file: &RepoPath) -> anyhow::Result<()> {
+    let files = cleaned.files();
+    let folder = file.parent();
+    let restrictor = state.root(&folder)?.root.restrictor;
+    let root = Root { restrictor, ..cleaned.list_plain_root(&folder)? };
+
+    if let Some(reader) = state.readers.find_readers([file]).into_iter().find(|reader| *reader != folder) {
+        return Err(refused(format!("the kustomization in `{reader}` includes it")).into());
+    }
+    if let Some(owner) = root.find_owner_requiring_kustomization() {
+        return Err(refused(format!("`{}` has `kustomize` settings, which require it", owner.object)).into());
+    }
+
+    // These fields may activate the overlay of another incident or cluster.
+    let settings = list_settings(&Kustomization::parse(file, &files.read(file.as_str())?)?);
+    let has_settings = || refused(format!("it has `{}`", settings.join("`, `")));
+    if settings.iter().any(|field| field == "components" || field == "patches") {
+        return Err(has_settings().into());
+    }
+
+    if let Some(reason) = &root.manifests_unsure {
+        return Err(refused(format!("leeward cannot tell what is applied without it, because {reason}")).into());
+    }
+    check_json_manifests(state, plan, &root, file)?;
+
+    let objects = PlainObjects::read(files, &root, state.builder)?;
+    let built = state.builder.build(files, &folder, restrictor, Extent::Whole)?;
+    if !settings.is_empty() && built != build_manifests(files, &root, &root.manifests, state.builder)? {
+        return Err(has_settings().into());
+    }
+    match objects.compare(&built) {
+        Some(difference) => Err(refused(difference.to_string()).into()),
+        None => Ok(()),
+    }
+}
+
+/// Returns the fields of a kustomization that do more than list resources.
+fn list_settings(kustomization: &Kustomization) -> Vec<String> {
+    let is_empty = |value: &Value| value.is_null() || value.as_array().is_some_and(Vec::is_empty);
+    kustomization
+        .fields
+        .iter()
+        .filter(|(name, value)| !matches!(name.as_str(), "apiVersion" | "kind" | "resources") && !is_empty(value))
+        .map(|(name, _)| name.clone())
+        .collect()
+}
+
+/// Refuses a JSON manifest that was listed later, if the controller is unknown: Flux would prune its objects.
+fn check_json_manifests(state: &BaseState, plan: &Plan, root: &Root, file: &RepoPath) -> anyhow::Result<()> {
+    if root.owner.is_some() || root.find_json_manifests().next().is_none() {
+        return Ok(());
+    }
+
+    let original = read_when_added(state, plan, &root.path, file)?.map_or_else(BTreeSet::new, |first| first.includes);
+    match root.find_json_manifests().find(|json| !original.contains(json)) {
+        Some(json) => {
+            Err(refused(format!("the controller is unknown, and Flux would skip `{json}` without it")).into())
+        }
+        None => Ok(()),
+    }
+}

@@ -1,0 +1,181 @@
+//! Builds plain folders, and creates a kustomization for one if that changes none of its objects.
+
+pub(super) mod cleanup;
+mod objects;
+
+use super::base::BaseState;
+use super::changes::{FileChanges, with_changes};
+use crate::builder::{Builder, Built, Extent};
+use crate::discovery::kustomization::{NAMES, in_folder};
+use crate::discovery::{Root, SurveyedTree, incidents, resolve};
+use crate::failure::{Kind, kind_of, refused};
+use crate::kustomize::files::{Entry, Files};
+use crate::kustomize::restrict::Restrictor;
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::render::overlay::created_kustomization;
+use objects::PlainObjects;
+
+/// Builds some manifests of a plain root, for reading. The result is no basis for a proposal.
+///
+/// # Errors
+/// As [`Builder::build`].
+pub fn build_manifests(
+    files: &dyn Files,
+    root: &Root,
+    manifests: &[RepoPath],
+    builder: &Builder,
+) -> anyhow::Result<Built> {
+    if manifests.is_empty() {
+        return Ok(Built::default());
+    }
+
+    let changes = render_kustomization(root, manifests)?;
+    builder.build(&with_changes(files, &changes), &root.path, Restrictor::None, Extent::Whole)
+}
+
+/// Builds roots from the files of a proposal's branch, where a cleanup may have removed their kustomizations.
+pub(crate) fn build_branch_roots<'a>(
+    files: &dyn Files,
+    roots: impl Iterator<Item = &'a Root> + Clone,
+    remotes: &[String],
+    builder: &Builder,
+) -> anyhow::Result<Vec<Built>> {
+    let is_plain = |root: &Root| matches!(in_folder(files, &root.path), Ok(None));
+    let paths = roots.clone().any(is_plain).then(|| list_paths(files, &RepoPath::default())).transpose()?;
+    let discovered = paths.as_ref().map(|paths| SurveyedTree::read(files, paths, remotes)).transpose()?;
+
+    let build_root = |root: &Root| match &discovered {
+        Some(discovered) if is_plain(root) => {
+            let plain = Root { restrictor: root.restrictor, ..discovered.list_plain_root(&root.path)? };
+            Ok(convert_root(files, &plain, builder)?.built)
+        }
+        _ => builder.build(files, &root.path, root.restrictor, Extent::Whole),
+    };
+    roots.map(build_root).collect()
+}
+
+/// Returns every file, link and submodule below a folder, sorted by path.
+pub(crate) fn list_paths(files: &dyn Files, top: &RepoPath) -> anyhow::Result<Vec<(String, Entry)>> {
+    let mut paths = Vec::new();
+    let mut folders = vec![top.as_str().to_owned()];
+
+    while let Some(folder) = folders.pop() {
+        for (name, entry) in files.list(&folder)? {
+            let path = if folder.is_empty() { name } else { format!("{folder}/{name}") };
+            match entry {
+                Entry::Folder => folders.push(path),
+                entry => paths.push((path, entry)),
+            }
+        }
+    }
+
+    paths.sort_by(|a, b| a.0.cmp(&b.0));
+    Ok(paths)
+}
+
+fn render_kustomization(root: &Root, manifests: &[RepoPath]) -> anyhow::Result<FileChanges> {
+    let bytes = created_kustomization(&root.to_resource_entries(manifests))?;
+    Ok(FileChanges::from([(root.path.join(NAMES[0])?, Some(bytes))]))
+}
+
+/// A new kustomization that builds exactly the objects in the manifests of a plain root.
+pub(crate) struct Conversion {
+    pub changes: FileChanges,
+    pub built: Built,
+}
+
+/// Creates the kustomization of a plain root, and compares its build with the manifests themselves.
+///
+/// # Errors
+/// Refuses an ambiguous folder, and one in which a kustomization would add, drop or change an object.
+pub(crate) fn convert_root(files: &dyn Files, root: &Root, builder: &Builder) -> anyhow::Result<Conversion> {
+    if let Some(refusal) = root.conversion_refusal() {
+        return Err(refusal.into());
+    }
+    check_links(files, root)?;
+
+    let before = PlainObjects::read(files, root, builder)?;
+    let changes = render_kustomization(root, &root.manifests)?;
+    let built = builder.build(&with_changes(files, &changes), &root.path, root.restrictor, Extent::Whole)?;
+
+    match before.compare(&built) {
+        Some(difference) => Err(difference.to_refusal(&root.path).into()),
+        None => Ok(Conversion { changes, built }),
+    }
+}
+
+/// Refuses a plain root with an open incident in a subfolder. Once a kustomization includes that subfolder, it is no longer
+/// a root, and the incident could not reach its next stage.
+pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
+    let is_folder = |path: &RepoPath| files.entry(path.as_str()).map(|entry| entry == Some(Entry::Folder));
+
+    for subfolder in &root.manifests {
+        let overlays = subfolder.join("recovery")?;
+        if is_folder(subfolder)?
+            && is_folder(&overlays)?
+            && !incidents(files, &list_paths(files, &overlays)?)?.is_empty()
+        {
+            let folder = &root.path;
+            let message =
+                format!("a kustomization in `{folder}` would block the incident that is open in `{subfolder}`");
+            let hint = format!(
+                "move the cluster's manifest into a new subfolder of `{folder}` with a kustomization.yaml that lists it"
+            );
+            return Err(refused(message).hint(hint).into());
+        }
+    }
+    Ok(())
+}
+
+/// Refuses a link that Argo CD follows in a plain folder and that its kustomize would reject.
+fn check_links(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
+    if root.restrictor == Restrictor::None {
+        return Ok(());
+    }
+
+    for path in &root.manifests {
+        if matches!(files.entry(path.as_str())?, Some(Entry::Link { .. }))
+            && let Some(target) = resolve(files, path)?
+            && !target.real.is_in(&root.path)
+        {
+            let message =
+                format!("`{path}` links to a file outside `{}`, which a kustomization cannot read", root.path);
+            return Err(refused(message).hint(format!("replace `{path}` with a copy of `{}`", target.real)).into());
+        }
+    }
+    Ok(())
+}
+
+/// Returns whether an error is about the content of a folder, and not a failure to read or build.
+pub(crate) fn is_refusal(error: &anyhow::Error) -> bool {
+    kind_of(error) == Kind::Refused
+}
+
+/// Tells the approver how the new kustomizations among `changes` affect the way in which their folders are deployed.
+pub(crate) fn describe_conversions(state: &BaseState, changes: &FileChanges) -> Vec<Finding> {
+    let created = state.created.keys().filter(|file| changes.contains_key(file));
+    let roots = created.filter_map(|file| state.roots.get(&file.parent()));
+    roots.flat_map(|built| describe_conversion(&built.root)).collect()
+}
+
+fn describe_conversion(root: &Root) -> Vec<Finding> {
+    let folder = &root.path;
+    let message = format!(
+        "`{folder}` gets a kustomization that lists its manifests: \
+         until cleanup, a manifest that is added, renamed or removed there needs the same change in `resources`"
+    );
+    let mut findings = vec![Finding::warn("kustomization-created", message)];
+
+    if root.owner.is_none() {
+        let json = root.find_json_manifests().next();
+        let json = json.map(|file| format!("; JSON manifests such as `{file}` are listed, which Flux skips today"));
+        let message = format!(
+            "nothing in this repository deploys `{folder}`: check that all its manifests are meant to be applied, \
+             by a tool that builds kustomizations (not `kubectl apply -f`, nor Argo CD with `source.directory`){}",
+            json.unwrap_or_default()
+        );
+        findings.push(Finding::warn("controller-assumed", message));
+    }
+    findings
+}

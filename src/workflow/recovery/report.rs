@@ -1,0 +1,175 @@
+//! Builds the report of a recovery, with every value that could be a secret redacted.
+
+use super::overlay::editor::ActivatedCluster;
+use super::request::RecoveryRequest;
+use super::sanitize::sanitize_line;
+use super::{Proven, Recovery};
+use crate::failure::{Failure, refused};
+use crate::lifecycle::IncidentState;
+use crate::model::backup::Schedule;
+use crate::model::finding::{Finding, Level};
+use crate::model::path::RepoPath;
+use crate::plan::ClusterPlan;
+use crate::redact::{self, Redactor, secret_values};
+use crate::render::overlay::ActivationMethod;
+use crate::render::proof::CONDITIONS;
+use crate::report::{self, BaseLine, ClusterReport, FileLine, PlanReport, Proof, RefusalLine};
+
+/// The result of the `plan` and `propose` workflows.
+pub struct RecoveryOutcome {
+    pub report: PlanReport,
+    /// Set if the plan is refused, or if the push or the pull request failed.
+    pub failure: Option<Failure>,
+    /// Messages to show beside the report.
+    pub notes: Vec<String>,
+}
+
+impl RecoveryOutcome {
+    /// Also records the failure in the report.
+    pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
+        report.refusal = failure.as_ref().map(|failure| RefusalLine {
+            error: redact::text(&failure.fact),
+            hint: failure.hint.clone().map(|hint| hint.redacted(redact::text)),
+        });
+
+        Self { report, failure, notes: Vec::new() }
+    }
+}
+
+/// Returns the report, without the proposal and the next command.
+pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanReport {
+    let clusters = recovery
+        .plan
+        .clusters
+        .iter()
+        .enumerate()
+        .map(|(index, plan)| build_cluster_report(recovery, index, plan))
+        .collect();
+    let incident = recovery.plan.clusters.iter().find_map(|plan| plan.incident.as_ref());
+    let reason = incident
+        .map(|incident| incident.cause.reason.clone())
+        .or_else(|| request.incident.reason.as_deref().map(sanitize_line));
+    let (files, proof) = match &recovery.proven {
+        Some(proven) => (
+            describe_files(proven),
+            Proof::Holds { conditions: CONDITIONS.len(), unbuilt: recovery.neighbours.findings.len() },
+        ),
+        None => (Vec::new(), Proof::NotTried),
+    };
+    let mut report = PlanReport {
+        incident: recovery.plan.incident.to_string(),
+        action: recovery.plan.action,
+        stage: recovery.plan.stage,
+        storage: recovery.storage.clone(),
+        target: recovery.target.clone(),
+        reason: redact::text(&reason.unwrap_or_default()),
+        base: BaseLine { name: recovery.base.name.clone(), commit: recovery.base.commit.id.clone() },
+        builder: recovery.builder.describe(),
+        clusters,
+        clock: recovery.clock.clone(),
+        findings: recovery.findings.iter().cloned().chain(warn_unknown_builder(recovery)).collect(),
+        files,
+        proof,
+        proposal: None,
+        next: None,
+        direct: Vec::new(),
+        refusal: None,
+    };
+    let cluster_findings = report.clusters.iter_mut().flat_map(|cluster| &mut cluster.findings);
+    for hint in cluster_findings.chain(&mut report.findings).filter_map(|finding| finding.hint.as_mut()) {
+        *hint = request.repository.apply_to_hint(hint.clone());
+    }
+    report
+}
+
+/// Warns if the build used a version of kustomize that leeward was not tested with.
+fn warn_unknown_builder(recovery: &Recovery) -> Option<Finding> {
+    let program = recovery.builder.foreign()?;
+    Some(Finding::warn("builder-version", format!("built by {program}")).hint("install `kustomize` 5.8.1"))
+}
+
+fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> ClusterReport {
+    let redactor = create_redactor(recovery, index, plan);
+    let name = recovery.cluster_names[index].clone();
+    let proven = recovery.proven.as_ref();
+    let activated = proven.map(|proven| &proven.clusters[index]);
+    let diff = activated
+        .map(|activated| report::unified(&redactor.yaml(&activated.before), &redactor.yaml(&activated.after), &name));
+    let unplanned = IncidentState { action: recovery.plan.action, stage: recovery.plan.stage, is_pitr_paused: false };
+    ClusterReport {
+        stage_number: plan.state.unwrap_or(unplanned).step_and_total(),
+        from: plan.incident.as_ref().map(|incident| incident.from.storages.clone()).unwrap_or_default(),
+        changes: plan.effect.iter().map(|change| change.with_texts(&|text| redactor.text(text))).collect(),
+        unchanged_schedules: {
+            let is_unchanged = |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
+            plan.cluster.backup.schedules.iter().filter(is_unchanged).map(|schedule| schedule.name.clone()).collect()
+        },
+        is_refused: plan.is_refused(),
+        findings: redact_findings(&plan.findings, &redactor),
+        activation: activated.map(describe_activation),
+        diff: redactor.text(&diff.unwrap_or_default()),
+        cluster: name,
+    }
+}
+
+/// Returns a redactor for the secrets in a cluster before and after the change.
+fn create_redactor(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> Redactor {
+    let activated = recovery.proven.as_ref().map(|proven| &proven.clusters[index]);
+    let built = activated.into_iter().flat_map(|activated| activated.secrets.iter().cloned());
+    let backup_specs = [&plan.cluster.backup.value, &plan.desired.value];
+    Redactor::new(built.chain(backup_specs.into_iter().flat_map(secret_values)))
+}
+
+fn redact_findings(findings: &[Finding], redactor: &Redactor) -> Vec<Finding> {
+    findings.iter().map(|finding| Finding { fact: redactor.text(&finding.fact), ..finding.clone() }).collect()
+}
+
+fn describe_activation(activated: &ActivatedCluster) -> String {
+    let description = match activated.method {
+        None => "the cluster's own manifest",
+        Some(ActivationMethod::Component) => "a line in the root's `components`",
+        Some(ActivationMethod::Append) => "the patch at the end of the root's `patches`",
+    };
+    match &activated.fallback_reason {
+        Some(reason) => format!("{description}, since {reason}"),
+        None => description.to_owned(),
+    }
+}
+
+fn describe_files(proven: &Proven) -> Vec<FileLine> {
+    let describe_file = |(path, bytes): (&RepoPath, &Option<Vec<u8>>)| {
+        let description = match (proven.before.get(path), bytes) {
+            (_, None) => "removed".to_owned(),
+            (None, Some(_)) => "new".to_owned(),
+            (Some(before), Some(after)) => report::changed_lines(before, after),
+        };
+        FileLine { path: path.to_string(), what: description }
+    };
+    proven.changes.iter().map(describe_file).collect()
+}
+
+/// Returns the failure for a refused plan. If only some clusters are refused, the hint proposes the others.
+pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Failure> {
+    let plans = &recovery.plan.clusters;
+    let first_refused = plans.iter().find(|plan| plan.is_refused())?;
+    let finding = first_refused.findings.iter().find(|finding| finding.level == Level::Refuse);
+
+    let mut refused_names = Vec::new();
+    let mut accepted = Vec::new();
+    for (plan, name) in plans.iter().zip(&recovery.cluster_names) {
+        if plan.is_refused() {
+            refused_names.push(format!("`{name}`"));
+        } else {
+            accepted.push(&plan.cluster.id);
+        }
+    }
+
+    let reason = finding.map(|finding| format!("{}: {}", finding.id, finding.fact)).unwrap_or_default();
+    let message = format!("the recovery of {} is refused: {reason}", report::few(&refused_names));
+    let hint = if accepted.is_empty() {
+        finding.and_then(|finding| finding.hint.clone())
+    } else {
+        Some(request.propose_command_for(accepted).into())
+    };
+    Some(Failure { hint, ..refused(message) })
+}

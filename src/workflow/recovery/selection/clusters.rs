@@ -1,0 +1,204 @@
+//! Selects the clusters to recover: the named ones, else those of the incident, else all that use the failed storage.
+
+use std::collections::BTreeSet;
+
+use anyhow::Context as _;
+
+use super::outage::{Outage, resolve_storage_name};
+use super::undecided::Question;
+use super::unmanaged::{mention_unmanaged, refuse_unmanaged};
+use crate::failure::{Failure, refused};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::incident::Stage;
+use crate::model::name::nearest_cluster;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::recovery::base::BaseState;
+
+/// A cluster to recover.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct SelectedCluster {
+    pub id: ClusterId,
+    /// The name of the failed storage in this cluster.
+    pub storage: String,
+}
+
+/// The clusters to recover, and those that had to be skipped.
+#[derive(Default)]
+pub(crate) struct ClusterSelection {
+    /// Never empty.
+    pub selected: Vec<SelectedCluster>,
+    /// Set if it is unclear which storage failed. `selected` is then based on the most likely one.
+    pub question: Option<Question>,
+    /// Warnings about the clusters that are left out because their folders have no kustomization.
+    pub findings: Vec<Finding>,
+    /// The clusters that `findings` name.
+    pub left_out: Vec<ClusterId>,
+}
+
+pub(crate) fn select_clusters(state: &BaseState) -> anyhow::Result<ClusterSelection> {
+    if state.clusters.is_empty() {
+        let message = format!("no `PerconaXtraDBCluster` in any root of the base{}", unreadable_suffix(state));
+        return Err(refuse_unmanaged(state, |_| true)
+            .unwrap_or_else(|| refused(message).hint(Hint::flag("--base", placeholder("REV"))))
+            .into());
+    }
+    let options = &state.request.selection;
+    let named = find_named_clusters(state)?;
+    let are_named = named.is_some();
+    let mut clusters = named.unwrap_or_else(|| state.clusters.iter().collect());
+    for name in &options.exclude {
+        let excluded = find_by_name(state, name)?;
+        clusters.retain(|cluster| cluster.id != excluded.id);
+    }
+    if clusters.is_empty() {
+        return Err(all_excluded_error().into());
+    }
+    let (outage, question) = match options.storage.as_ref().map(|name| resolve_storage_name(state, name)) {
+        // The planner reports any named cluster that lacks this storage.
+        Some(storage) if are_named => (Outage { storage, endpoint: None }, None),
+        Some(storage) => {
+            let outage = Outage::from_name(state, &storage).map_err(|failure| mention_unmanaged(state, failure))?;
+            (outage, None)
+        }
+        None => Outage::find(state, &clusters)?,
+    };
+
+    let mut affected = Vec::new();
+    for cluster in clusters {
+        let storage = match outage.failed_storage_in(state, cluster) {
+            Some(storage) => storage,
+            None if are_named => outage.storage.clone(),
+            None => continue,
+        };
+        affected.push(SelectedCluster { id: cluster.id.clone(), storage });
+    }
+
+    if affected.is_empty() {
+        let failure = if options.exclude.is_empty() {
+            mention_unmanaged(state, refused(format!("no cluster backs up to `{}`", outage.storage)))
+        } else {
+            all_excluded_error()
+        };
+        return Err(failure.into());
+    }
+
+    Ok(ClusterSelection { question, ..skip_clusters_without_kustomization(state, affected, are_named)? })
+}
+
+fn all_excluded_error() -> Failure {
+    refused("no cluster is left").hint("leave out --exclude")
+}
+
+/// Leaves out the clusters that cannot get an overlay. Refuses if the user named them, or if no cluster would remain.
+fn skip_clusters_without_kustomization(
+    state: &BaseState,
+    clusters: Vec<SelectedCluster>,
+    are_named: bool,
+) -> anyhow::Result<ClusterSelection> {
+    let can_skip =
+        !are_named && clusters.iter().any(|cluster| state.missing_kustomization_error(&cluster.id.root).is_none());
+
+    let mut selection = ClusterSelection::default();
+    for cluster in clusters {
+        match state.missing_kustomization_error(&cluster.id.root) {
+            None => selection.selected.push(cluster),
+            Some(failure) if can_skip => {
+                let message = format!("`{}` is left out: {}", cluster.id, failure.fact);
+                selection.findings.push(Finding { hint: failure.hint, ..Finding::warn("cluster-left-out", message) });
+                selection.left_out.push(cluster.id);
+            }
+            Some(failure) => {
+                return Err(mention_unmanaged(state, failure))
+                    .with_context(|| format!("failed to read the clusters of {}", state.base.name));
+            }
+        }
+    }
+    Ok(selection)
+}
+
+/// Returns the clusters that the request names directly or through an incident, or the repository's only cluster.
+/// `None` selects every cluster on the failed storage.
+fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluster>>, Failure> {
+    let options = &state.request.selection;
+    let mut named: Vec<&Cluster> = Vec::new();
+    let mut seen_ids = BTreeSet::new();
+    for name in &options.clusters {
+        let cluster = find_by_name(state, name)?;
+        if seen_ids.insert(&cluster.id) {
+            named.push(cluster);
+        }
+    }
+    let incident = &state.request.incident;
+    let selects_by_incident = incident.id.is_some() || (incident.stage != Stage::Protect && options.storage.is_none());
+    let extends_incident = options.all && options.storage.is_some();
+    if named.is_empty() && selects_by_incident && !extends_incident {
+        let incident_clusters: BTreeSet<&ClusterId> = state
+            .candidate_incidents()
+            .into_iter()
+            .filter_map(|incident| Some(&state.find_cluster(incident)?.id))
+            .collect();
+        named = state.clusters.iter().filter(|cluster| incident_clusters.contains(&cluster.id)).collect();
+    }
+    if named.is_empty() && !options.all && state.clusters.len() == 1 {
+        named = state.clusters.iter().collect();
+    }
+    Ok(if named.is_empty() { None } else { Some(named) })
+}
+
+/// Finds a cluster in the base. If it is missing, the error explains why it may not have been discovered.
+fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
+    let found = one_cluster(&state.clusters, Some(name));
+    if state.clusters.iter().any(|cluster| cluster.id.is_named(name)) {
+        return found;
+    }
+    if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.is_named(name)) {
+        return Err(refusal);
+    }
+    if let Some(broken) = state.find_broken_root(name) {
+        let failure = broken.failure();
+        let message = format!("cluster `{}` cannot be read: {}", name.escape_debug(), failure.fact);
+        return Err(Failure { fact: message, ..failure });
+    }
+    found.map_err(|failure| {
+        mention_unmanaged(state, Failure { fact: failure.fact + &unreadable_suffix(state), ..failure })
+    })
+}
+
+/// Returns the cluster called `name`, or the only cluster if there is no name.
+///
+/// # Errors
+/// Refuses unless exactly one cluster matches, and lists the candidates.
+// RENAME: select_one_cluster
+pub fn one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'a Cluster, Failure> {
+    if clusters.is_empty() {
+        return Err(
+            refused("no `PerconaXtraDBCluster` in any root of the base").hint(Hint::flag("--base", placeholder("REV")))
+        );
+    }
+
+    let matching: Vec<&Cluster> =
+        clusters.iter().filter(|cluster| name.is_none_or(|name| cluster.id.is_named(name))).collect();
+    let problem = match (matching.as_slice(), name) {
+        ([only], _) => return Ok(only),
+        ([], Some(name)) => format!("no cluster `{}`", name.escape_debug()),
+        (_, Some(name)) => format!("`{}` names several clusters", name.escape_debug()),
+        (_, None) => "no cluster is named".to_owned(),
+    };
+
+    let is_unknown = matching.is_empty();
+    let candidates = if is_unknown { clusters.iter().collect() } else { matching };
+    let ids: Vec<String> = candidates.iter().map(|cluster| cluster.id.to_string()).collect();
+    let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
+    let suggested = match name {
+        Some(name) if is_unknown => nearest_cluster(name, &ids).unwrap_or(ids[0]),
+        _ => ids[0],
+    };
+    Err(refused(format!("{problem}: there are `{}`", ids.join("`, `"))).hint(Hint::flag("--cluster", suggested)))
+}
+
+/// Lists the unreadable kustomizations, which may hide clusters, for the end of an error message.
+fn unreadable_suffix(state: &BaseState) -> String {
+    let unreadable = state.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
+    unreadable.flat_map(|finding| ["; ", &finding.fact]).collect()
+}

@@ -1,0 +1,181 @@
+//! A saved report of `leeward diagnose`. Its cause and evidence are recorded in the incident, and the plan gets a
+//! warning if it does not fit the diagnosis.
+
+use serde_json::Value;
+
+use super::clusters::SelectedCluster;
+use super::outage::Outage;
+use crate::diagnose::{Cause, Remedy};
+use crate::failure::{Failure, refused};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::incident::Action;
+use crate::plan::endpoint_of;
+use crate::redact::{self, masked_lines};
+use crate::report::{ClockReport, DiagnosisReport};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::recovery::base::BaseState;
+
+/// A diagnosis from a file, with secrets redacted.
+// RENAME: SavedDiagnosis
+pub struct Diagnosis(DiagnosisReport);
+
+/// Redacts every string. The file is untrusted, and its text ends up in Git and in pull requests.
+fn redact_strings(value: &mut Value) {
+    match value {
+        Value::String(text) => *text = masked_lines(text),
+        Value::Array(items) => items.iter_mut().for_each(redact_strings),
+        Value::Object(fields) => fields.values_mut().for_each(redact_strings),
+        _ => {}
+    }
+}
+
+impl Diagnosis {
+    /// Returns the command that prints a diagnosis in the expected format.
+    pub fn source_command() -> SuggestedCommand {
+        SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", placeholder("FILE")).flag("--format", "json")
+    }
+
+    /// Parses the output of `diagnose --format json`.
+    pub fn parse(text: &str) -> Result<Self, Failure> {
+        let refusal =
+            |error: serde_json::Error| refused(format!("it is not a diagnosis: {error}")).hint(Self::source_command());
+        let mut value: Value = serde_json::from_str(text).map_err(refusal)?;
+        if value["kind"] != "Diagnosis" || value["version"] != 1 {
+            let found = format!("`{}` of version `{}`", value["kind"], value["version"]).replace('"', "");
+            return Err(refused(format!("it is {found}, not `Diagnosis` of version `1`")).hint(Self::source_command()));
+        }
+        redact_strings(&mut value);
+        Ok(Self(serde_json::from_value(value).map_err(refusal)?))
+    }
+
+    /// Returns the name of the cause.
+    pub(crate) fn cause(&self) -> &'static str {
+        self.0.leading.cause.name()
+    }
+
+    /// Finds the diagnosed storage in `clusters`, by name or else by endpoint.
+    pub(crate) fn outage(&self, clusters: &[&Cluster]) -> Option<Outage> {
+        let all_storages = || clusters.iter().flat_map(|cluster| &cluster.backup.storages);
+        let named =
+            self.0.subject.storages.iter().find_map(|name| all_storages().find(|(candidate, _)| *candidate == name));
+        let on_endpoint = || {
+            let endpoint = self.0.leading.endpoint.as_ref()?;
+            all_storages().find(|(_, storage)| is_host_of(endpoint, &storage.endpoint()))
+        };
+        let (name, storage) = named.or_else(on_endpoint)?;
+        Some(Outage { storage: name.clone(), endpoint: Some(storage.endpoint()) })
+    }
+
+    /// Returns the deadlines, such as the expiry of binlogs, as of the time of the diagnosis.
+    pub(crate) fn clock(&self) -> Vec<ClockReport> {
+        self.0.clock.clone()
+    }
+
+    /// Returns one sentence with the cause, the confidence and the first line of evidence.
+    pub(crate) fn summarize(&self) -> String {
+        let leading = &self.0.leading;
+        let line = leading.evidence.first().map(|citation| format!(", {}: {}", citation.at(), citation.text));
+        format!("diagnosed {} ({}){}", self.cause(), leading.confidence.word(), line.unwrap_or_default())
+    }
+
+    /// Returns a finding if the diagnosis does not recommend `action`.
+    pub(crate) fn check_action(&self, action: Action) -> Option<Finding> {
+        let cause = self.0.leading.cause;
+        let confidence = self.0.leading.confidence.word();
+        let remedy = cause.remedy();
+        let is_recommended = match remedy {
+            Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
+            Remedy::Nothing => action == Action::Move,
+            _ => remedy.action() == Some(action),
+        };
+        if is_recommended {
+            return None;
+        }
+        if cause == Cause::CannotTell {
+            let message = "the diagnosis names no cause, so it neither supports nor contradicts this action";
+            return Some(Finding::note("diagnosis-open", message).hint(Self::source_command()));
+        }
+        let message = format!(
+            "the diagnosis is {} ({confidence}), which calls for {}, not for a {}: {}",
+            cause.name(),
+            remedy.word(),
+            action.word(),
+            cause.advice()
+        );
+        let finding = Finding::warn("diagnosis-contradicts", message);
+        Some(match remedy.action() {
+            Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
+            Some(other) => {
+                finding.hint(Arguments::new().flag("--action", other.word()).flag("--to", placeholder("TARGET")))
+            }
+            None => finding,
+        })
+    }
+}
+
+/// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
+pub(crate) fn check_diagnosis_subject(
+    diagnosis: &Diagnosis,
+    state: &BaseState,
+    selected: &[SelectedCluster],
+) -> Option<Finding> {
+    let subject = &diagnosis.0.subject;
+    let first = selected.first()?;
+    let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
+        .flag("--cluster", state.display_name(&first.id))
+        .flag("--storage", &first.storage)
+        .flag("--format", "json");
+    let warn = |diagnosed: &str, planned: &str| {
+        let message = format!(
+            "the diagnosis is about {}, not about {planned}: it does not support this plan",
+            redact::text(diagnosed)
+        );
+        Finding::warn("diagnosis-foreign", message).hint(hint.clone())
+    };
+    let is_diagnosed = |selected_cluster: &&SelectedCluster| {
+        subject.clusters.is_empty() || subject.clusters.iter().any(|text| matches_name(&selected_cluster.id, text))
+    };
+    let matching: Vec<&SelectedCluster> = selected.iter().filter(is_diagnosed).collect();
+    if matching.is_empty() {
+        let diagnosed = format!("cluster `{}`", subject.clusters.join("`, `"));
+        return Some(warn(&diagnosed, &format!("`{}`", state.display_name(&first.id))));
+    }
+    let find_endpoint = |selected_cluster: &SelectedCluster, storage: &str| {
+        state.cluster(&selected_cluster.id).and_then(|cluster| endpoint_of(cluster, storage))
+    };
+    if subject.storages.is_empty() {
+        let host = diagnosis.0.leading.endpoint.as_ref()?;
+        let endpoints: Vec<String> = matching
+            .iter()
+            .filter_map(|selected_cluster| find_endpoint(selected_cluster, &selected_cluster.storage))
+            .collect();
+        let is_other = !endpoints.is_empty() && !endpoints.iter().any(|endpoint| is_host_of(host, endpoint));
+        return is_other.then(|| warn(&format!("`{host}`"), &format!("`{}`", endpoints[0])));
+    }
+    let is_failed_storage = |selected_cluster: &SelectedCluster, storage: &String| {
+        let endpoint = find_endpoint(selected_cluster, storage);
+        *storage == selected_cluster.storage
+            || (endpoint.is_some() && endpoint == find_endpoint(selected_cluster, &selected_cluster.storage))
+    };
+    let has_diagnosed_storage = |selected_cluster: &&SelectedCluster| {
+        subject.storages.iter().any(|storage| is_failed_storage(selected_cluster, storage))
+    };
+    if matching.iter().any(has_diagnosed_storage) {
+        return None;
+    }
+
+    let diagnosed = format!("storage `{}`", subject.storages.join("`, `"));
+    Some(warn(&diagnosed, &format!("`{}`", first.storage)))
+}
+
+/// Returns whether `host` is the endpoint or a subdomain of it, as with virtual-hosted buckets.
+fn is_host_of(host: &str, endpoint: &str) -> bool {
+    host == endpoint || host.ends_with(&format!(".{endpoint}"))
+}
+
+/// Returns whether `text` names the cluster. If Git has no namespace for the cluster, any namespace matches.
+fn matches_name(cluster: &ClusterId, text: &str) -> bool {
+    let name = text.rsplit(['/', ':']).next().unwrap_or(text);
+    cluster.is_named(text) || (cluster.namespace.is_none() && cluster.name == name)
+}

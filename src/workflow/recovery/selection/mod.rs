@@ -1,0 +1,9 @@
+//! Completes a request: decides on the clusters, the failed storage, the target and the incident.
+
+pub(super) mod clusters;
+pub(super) mod diagnosis;
+pub(super) mod incident;
+pub(super) mod outage;
+pub(super) mod target;
+pub(super) mod undecided;
+pub(super) mod unmanaged;

@@ -1,0 +1,213 @@
+//! Determines which storage failed: the requested one, else that of the diagnosis or the open incident, else the only
+//! one in use.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::incident::{no_merged_incident_error, target_action};
+use super::undecided::{MissingOption, PossibleAnswer, Question};
+use super::unmanaged::mention_unmanaged;
+use crate::failure::{Failure, refused, usage};
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::Stage;
+use crate::model::name::nearest;
+use crate::plan::endpoint_of;
+use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::recovery::base::BaseState;
+use crate::workflow::recovery::request::IncidentOptions;
+
+/// The storage that failed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Outage {
+    /// The storage's name. Other clusters may call it differently.
+    pub storage: String,
+    /// Every storage on this endpoint counts as failed. `None` restricts the outage to the name.
+    pub endpoint: Option<String>,
+}
+
+/// The clusters and schedules that write to an endpoint.
+#[derive(Default)]
+struct EndpointUsage {
+    endpoint: String,
+    clusters: BTreeSet<ClusterId>,
+    /// The number of schedules for each storage on the endpoint.
+    schedules: BTreeMap<String, usize>,
+}
+
+impl Outage {
+    /// Looks up a storage by name. It has to have the same endpoint in all clusters.
+    pub(crate) fn from_name(state: &BaseState, storage: &str) -> Result<Self, Failure> {
+        let mut endpoints: Vec<String> =
+            state.clusters.iter().filter_map(|cluster| endpoint_of(cluster, storage)).collect();
+        endpoints.sort();
+        endpoints.dedup();
+        match endpoints.as_slice() {
+            [endpoint] => Ok(Self { storage: storage.to_owned(), endpoint: Some(endpoint.clone()) }),
+            [] => Err(unknown_storage_error(state, storage)),
+            several => {
+                let message = format!(
+                    "storage `{storage}` has different endpoints in different clusters: `{}`",
+                    several.join("`, `")
+                );
+                let has_storage = |cluster: &&Cluster| endpoint_of(cluster, storage).is_some();
+                let first = state.clusters.iter().find(has_storage).map(|cluster| cluster.id.to_string());
+                Err(refused(message).hint(Hint::flag("--cluster", first.unwrap_or_default())))
+            }
+        }
+    }
+
+    /// Infers the failed storage. If that is ambiguous, returns the most used one and a question for the user.
+    pub(crate) fn find(state: &BaseState, clusters: &[&Cluster]) -> Result<(Self, Option<Question>), Failure> {
+        let diagnosed = state.request.diagnosis.as_ref().and_then(|diagnosis| diagnosis.outage(clusters));
+        if let Some(outage) = diagnosed {
+            return Ok((outage, None));
+        }
+        if let Some(outage) = outage_of_open_incident(state, clusters)? {
+            return Ok((outage, None));
+        }
+
+        let usages = rank_endpoints(clusters);
+        let outages: Vec<Self> = usages.iter().map(EndpointUsage::to_outage).collect();
+        let Some(first) = outages.first() else {
+            let name = clusters.first().map(|cluster| cluster.id.short()).unwrap_or_default();
+            return Err(mention_unmanaged(
+                state,
+                refused(format!("`{name}` lists no storage: there are no backups to move")),
+            ));
+        };
+        let names: Vec<&str> = outages.iter().map(|outage| outage.storage.as_str()).collect();
+        let question = (outages.len() > 1).then(|| Question {
+            option: MissingOption::Storage,
+            answers: usages.iter().map(EndpointUsage::to_answer).collect(),
+            reason: format!("backups go to `{}`", names.join("`, `")),
+            example: Arguments::new().flag("--storage", &first.storage),
+        });
+        Ok((first.clone(), question))
+    }
+
+    /// Returns the failed storage of a cluster: the one of that name, else the first in use on the endpoint, else the one
+    /// that an open incident moved away from. `None` if the cluster does not back up there.
+    pub(crate) fn failed_storage_in(&self, state: &BaseState, cluster: &Cluster) -> Option<String> {
+        let backup = &cluster.backup;
+        let endpoint = self.endpoint.as_ref()?;
+        let is_on_endpoint = |name: &&String| backup.storages[*name].endpoint() == *endpoint;
+        let used = backup.storages.keys().filter(is_on_endpoint).find(|name| backup.uses(name));
+        let named = backup.storages.keys().filter(is_on_endpoint).find(|name| **name == self.storage);
+        if let Some(used) = used {
+            return Some(named.unwrap_or(used).clone());
+        }
+        // A cleanup removes a storage that is no longer in use.
+        if named.is_some() && state.request.incident.stage == Stage::Cleanup {
+            return named.cloned();
+        }
+
+        let requested_id = state.request.incident.id.as_deref();
+        let incident = state
+            .incidents_of(&cluster.id)
+            .into_iter()
+            .map(|merged| &merged.incident)
+            .find(|incident| requested_id == Some(&*incident.id) || incident.from.endpoint == *endpoint)?;
+        incident.old_homes().into_iter().next()
+    }
+}
+
+impl EndpointUsage {
+    /// Returns an outage of this endpoint, named after the storage with the most schedules.
+    fn to_outage(&self) -> Outage {
+        let busiest = self.schedules.iter().rev().max_by_key(|(_, count)| **count);
+        Outage {
+            storage: busiest.map(|(name, _)| name.clone()).unwrap_or_default(),
+            endpoint: Some(self.endpoint.clone()),
+        }
+    }
+
+    fn to_answer(&self) -> PossibleAnswer {
+        let count = self.clusters.len();
+        let plural = if count == 1 { "" } else { "s" };
+        PossibleAnswer {
+            value: self.to_outage().storage,
+            description: format!("{}, {count} cluster{plural}", self.endpoint),
+        }
+    }
+}
+
+/// Returns the outage that the clusters' open incidents record, or `None` if there are none or they disagree.
+fn outage_of_open_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<Option<Outage>, Failure> {
+    let IncidentOptions { id, action, .. } = &state.request.incident;
+    let expected_action = action.or_else(|| target_action(state, clusters.first()?)).filter(|_| id.is_none());
+
+    let mut open = state.candidate_incidents();
+    // Moving backups on from volumes to S3 is another action, and so a new incident.
+    open.retain(|incident| expected_action.is_none_or(|expected_action| incident.action == expected_action));
+    let ids: BTreeSet<&ClusterId> = clusters.iter().map(|cluster| &cluster.id).collect();
+    open.retain(|incident| state.find_cluster(incident).is_some_and(|cluster| ids.contains(&cluster.id)));
+    let Some(first) = open.first() else {
+        let message = "no merged incident has point-in-time recovery to turn on again: merge stage protect first";
+        return match state.request.incident.stage {
+            Stage::Protect => Ok(None),
+            _ if let Some(failure) = state.missing_cluster_error() => Err(failure),
+            Stage::Resume => Err(usage(message).hint(SuggestedCommand::leeward(Subcommand::Status))),
+            Stage::Failback | Stage::Cleanup => Err(no_merged_incident_error()),
+        };
+    };
+    if state.request.incident.stage != Stage::Protect && open.iter().any(|incident| incident.id != first.id) {
+        // A failback undoes a chain of incidents from its start. Other stages continue at its end.
+        let suggested = match state.request.incident.stage {
+            Stage::Failback => open.iter().min_by_key(|incident| &incident.opened_at),
+            _ => open.iter().find(|incident| !state.incidents_in_base().any(|later| later.moved_on_from(incident))),
+        };
+        return Err(usage("several incidents are open").hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
+    }
+    if open.iter().any(|incident| incident.from.endpoint != first.from.endpoint) {
+        return Ok(None);
+    }
+    let endpoint = Some(first.from.endpoint.clone());
+    Ok(first.old_homes().into_iter().next().map(|storage| Outage { storage, endpoint }))
+}
+
+/// Returns the storages that clusters back up to, one for each endpoint, the one with the most schedules first.
+pub fn storages_in_use(clusters: &[&Cluster]) -> Vec<String> {
+    rank_endpoints(clusters).iter().map(|endpoint| endpoint.to_outage().storage).collect()
+}
+
+/// Returns the endpoints in use, the one with the most schedules first. If none is in use, returns all of them.
+fn rank_endpoints(clusters: &[&Cluster]) -> Vec<EndpointUsage> {
+    let is_used = |cluster: &Cluster, name: &String| cluster.backup.uses(name);
+    let is_any_used = clusters.iter().any(|cluster| cluster.backup.storages.keys().any(|name| is_used(cluster, name)));
+    let mut usages: BTreeMap<String, EndpointUsage> = BTreeMap::new();
+    for cluster in clusters {
+        let counted = cluster.backup.storages.iter().filter(|(name, _)| !is_any_used || is_used(cluster, name));
+        for (name, storage) in counted {
+            let endpoint_usage = usages.entry(storage.endpoint()).or_default();
+            endpoint_usage.endpoint = storage.endpoint();
+            *endpoint_usage.schedules.entry(name.clone()).or_default() += cluster.backup.schedules_on(name).count();
+            endpoint_usage.clusters.insert(cluster.id.clone());
+        }
+    }
+    let mut usages: Vec<EndpointUsage> = usages.into_values().collect();
+    usages.sort_by_key(|endpoint| Reverse(endpoint.schedules.values().sum::<usize>()));
+    usages
+}
+
+/// Resolves the value of `--storage`. It may also be the target of a merged incident, because `status` shows that name.
+pub(crate) fn resolve_storage_name(state: &BaseState, name: &str) -> String {
+    if state.clusters.iter().any(|cluster| cluster.backup.storages.contains_key(name)) {
+        return name.to_owned();
+    }
+
+    let mut moved = state.incidents_in_base().filter(|incident| incident.has_moved() && incident.to.target == name);
+    let storage = moved.find_map(|incident| incident.to.storages.first());
+    storage.map_or(name, String::as_str).to_owned()
+}
+
+fn unknown_storage_error(state: &BaseState, storage: &str) -> Failure {
+    let mut names: Vec<&str> =
+        state.clusters.iter().flat_map(|cluster| cluster.backup.storages.keys()).map(String::as_str).collect();
+    names.sort_unstable();
+    names.dedup();
+    if names.is_empty() {
+        return refused("no cluster lists a storage: there are no backups to move");
+    }
+    let message = format!("no storage `{}`; the clusters have `{}`", storage.escape_debug(), names.join("`, `"));
+    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(nearest(storage, names), "NAME")))
+}

@@ -1,0 +1,150 @@
+//! Chooses the target if the request has none: that of the open incident, else the only suitable one in `leeward.yaml`.
+
+use std::collections::BTreeSet;
+
+use super::clusters::SelectedCluster;
+use super::incident::{find_failed_endpoint, known_action};
+use super::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
+use crate::model::cluster::Cluster;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::target_entry::{TargetEntry, TargetType};
+use crate::suggestion::{Arguments, placeholder};
+use crate::workflow::recovery::base::BaseState;
+
+/// Returns the name of the target, or `None` if the stage needs no target or the request defines an unnamed one.
+///
+/// # Errors
+/// Returns a question for the user unless exactly one target is suitable.
+pub(crate) fn infer_target_name(state: &BaseState, selected: &[SelectedCluster]) -> Result<Option<String>, Question> {
+    let request = state.request;
+    let action = known_action(state, selected);
+    let needs_no_target = request.incident.stage != Stage::Protect || action == Some(Action::Rotate);
+    if needs_no_target || request.target.name.is_some() || request.target.inline.is_some() {
+        return Ok(request.target.name.clone());
+    }
+    let failed_endpoint = find_failed_endpoint(state, selected).unwrap_or_default();
+    if let Some(name) = target_of_open_incident(state, selected, action, &failed_endpoint) {
+        return Ok(Some(name));
+    }
+    let s3 = suitable_targets(state, selected, TargetType::S3, &failed_endpoint);
+    let volumes = suitable_targets(state, selected, TargetType::Filesystem, &failed_endpoint);
+    // Volumes are preferred only on request, or if there is no S3 target.
+    let (preferred, others) = match action {
+        Some(Action::Buffer) => (volumes, Vec::new()),
+        Some(_) => (s3, Vec::new()),
+        None if s3.is_empty() => (volumes, Vec::new()),
+        None => (s3, volumes),
+    };
+    match preferred.as_slice() {
+        [only] => Ok(Some(only.value.clone())),
+        [] => Err(missing_target_question(action)),
+        [first, ..] => {
+            let example = Arguments::new().flag("--to", &first.value);
+            let answers: Vec<PossibleAnswer> = preferred.iter().chain(&others).cloned().collect();
+            let names: Vec<&str> = answers.iter().map(|answer| answer.value.as_str()).collect();
+            let reason = format!("`leeward.yaml` has the targets `{}`", names.join("`, `"));
+            Err(Question { option: MissingOption::Target, answers, reason, example })
+        }
+    }
+}
+
+/// Asks the user to define a target with flags, because `leeward.yaml` has no suitable one.
+fn missing_target_question(action: Option<Action>) -> Question {
+    if action == Some(Action::Buffer) {
+        return Question {
+            option: MissingOption::VolumeSize,
+            answers: Vec::new(),
+            reason: "the size of one volume, which has to hold one backup".to_owned(),
+            example: Arguments::new().flag("--size", "200Gi"),
+        };
+    }
+
+    Question {
+        option: MissingOption::Target,
+        answers: Vec::new(),
+        reason: "`leeward.yaml` has no target that fits, so describe one with flags".to_owned(),
+        example: Arguments::new()
+            .flag("--endpoint", placeholder("URL"))
+            .flag("--bucket", placeholder("NAME"))
+            .flag("--credentials-secret", placeholder("NAME")),
+    }
+}
+
+/// Returns the target of the open incident that this run continues, if that target is still defined.
+fn target_of_open_incident(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+    action: Option<Action>,
+    failed_endpoint: &str,
+) -> Option<String> {
+    let requested_id = state.request.incident.id.as_deref();
+    let is_continued = |incident: &&Incident| {
+        let is_same_outage = requested_id.map_or(incident.from.endpoint == failed_endpoint, |id| incident.id == id);
+        is_same_outage && incident.action != Action::Rotate && action.is_none_or(|action| incident.action == action)
+    };
+    let newest = state.known_incidents().filter(is_continued).max_by(|a, b| a.opened_at.cmp(&b.opened_at))?;
+
+    let name = &newest.to.target;
+    let cluster = state.cluster(&selected.first()?.id)?;
+    let is_in_base = state.incidents_in_base().any(|incident| incident.id == newest.id);
+    let is_defined = is_in_base
+        || cluster.backup.storages.contains_key(name)
+        || find_configured_target(state, cluster, name).is_some();
+    is_defined.then(|| name.clone())
+}
+
+/// Returns the targets of one type that are configured for every cluster and are not on the failed endpoint.
+fn suitable_targets(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+    target_type: TargetType,
+    failed_endpoint: &str,
+) -> Vec<PossibleAnswer> {
+    let clusters: Vec<&Cluster> =
+        selected.iter().filter_map(|selected_cluster| state.cluster(&selected_cluster.id)).collect();
+    let cluster_targets = |cluster: &&Cluster| state.config.cluster(&cluster.id).map(|entry| entry.targets.keys());
+    let names: BTreeSet<&String> =
+        state.config.targets.keys().chain(clusters.iter().filter_map(cluster_targets).flatten()).collect();
+    let is_suitable = |entry: &&TargetEntry| {
+        entry.r#type == target_type && entry.location().is_none_or(|endpoint| endpoint != failed_endpoint)
+    };
+    let mut targets = Vec::new();
+    for name in names {
+        let entries: Option<Vec<&TargetEntry>> =
+            clusters.iter().map(|cluster| find_configured_target(state, cluster, name).filter(is_suitable)).collect();
+        if let Some(entries) = entries {
+            let description = entries.first().map(|entry| describe_target(entry)).unwrap_or_default();
+            targets.push(PossibleAnswer { value: name.clone(), description });
+        }
+    }
+    targets
+}
+
+/// Looks up a target in `leeward.yaml`. The cluster's own targets take precedence over the global ones.
+fn find_configured_target<'a>(state: &'a BaseState, cluster: &Cluster, name: &str) -> Option<&'a TargetEntry> {
+    let cluster_target = state.config.cluster(&cluster.id).and_then(|entry| entry.targets.get(name));
+    cluster_target.or_else(|| state.config.targets.get(name))
+}
+
+fn describe_target(entry: &TargetEntry) -> String {
+    match (entry.location(), &entry.size) {
+        (Some(endpoint), _) => endpoint,
+        (None, Some(size)) => format!("a volume of {size} for each backup"),
+        (None, None) => String::new(),
+    }
+}
+
+/// Returns the target's name, or an error with every open question, including the one about the selection.
+pub(crate) fn choose_target(
+    state: &BaseState,
+    selected: &[SelectedCluster],
+    question: Option<Question>,
+) -> anyhow::Result<Option<String>> {
+    let target = infer_target_name(state, selected);
+    let questions: Vec<Question> = question.into_iter().chain(target.as_ref().err().cloned()).collect();
+    if !questions.is_empty() {
+        return Err(Undecided::new(state.request, questions).into());
+    }
+
+    Ok(target.unwrap_or_default())
+}

@@ -1,0 +1,73 @@
+//! Questions about options that the request omits and that cannot be inferred from Git.
+//!
+//! On a terminal, the user picks an answer and the command runs again. Otherwise one error lists all missing options.
+
+use crate::failure::{Failure, usage};
+use crate::suggestion::Arguments;
+use crate::workflow::recovery::request::RecoveryRequest;
+
+/// The option of the request that an answer sets.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MissingOption {
+    Storage,
+    Target,
+    VolumeSize,
+}
+
+impl MissingOption {
+    pub fn prompt(self) -> &'static str {
+        match self {
+            Self::Storage => "Which storage failed?",
+            Self::Target | Self::VolumeSize => "Where should the backups go?",
+        }
+    }
+
+    fn flag(self) -> &'static str {
+        match self {
+            Self::Storage => "--storage",
+            Self::Target => "--to",
+            Self::VolumeSize => "--size",
+        }
+    }
+}
+
+#[derive(Debug, Clone)]
+pub struct Question {
+    pub option: MissingOption,
+    /// The values found in Git, the most likely one first. May be empty.
+    pub answers: Vec<PossibleAnswer>,
+    /// The reason why the option cannot be inferred.
+    pub(crate) reason: String,
+    /// Flags that would answer the question.
+    pub(crate) example: Arguments,
+}
+
+#[derive(Debug, Clone)]
+pub struct PossibleAnswer {
+    pub value: String,
+    pub description: String,
+}
+
+/// The error of a run with open questions.
+#[derive(Debug, thiserror::Error)]
+#[error("{failure}")]
+pub struct Undecided {
+    #[source]
+    failure: Failure,
+    /// Never empty.
+    pub questions: Vec<Question>,
+}
+
+impl Undecided {
+    pub(crate) fn new(request: &RecoveryRequest, questions: Vec<Question>) -> Self {
+        // The example values are guesses, so the hint uses `plan`, which commits nothing.
+        let mut command = request.plan_command(&request.repository);
+        let mut messages = Vec::new();
+        for question in &questions {
+            messages.push(format!("`{}` is missing: {}", question.option.flag(), question.reason));
+            command = command.append(&question.example);
+        }
+
+        Self { failure: usage(messages.join("; ")).hint(command), questions }
+    }
+}

@@ -1,0 +1,121 @@
+//! The commands that a recovery suggests: variations of the current run, and the step after the merge.
+
+use std::path::Path;
+
+use super::Recovery;
+use super::request::RecoveryRequest;
+use crate::kubernetes::Access;
+use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
+use crate::model::cluster::ClusterId;
+use crate::plan::ClusterPlan;
+use crate::redact;
+use crate::report::{ClusterFollowUp, FollowUp};
+use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::RepositoryOptions;
+
+/// The flags that repeat a request, except for `--repo`, `--base` and `--config`, which workflows may change.
+#[derive(Default)]
+pub struct RecoveryFlags {
+    /// The builder, the failed storage, the target and the incident.
+    pub settings: Arguments,
+    /// The selection of clusters.
+    pub clusters: Arguments,
+    /// The stage, and the proof that it requires.
+    pub stage: Arguments,
+    /// Flags that `propose` does not accept.
+    pub plan_only: Arguments,
+}
+
+impl RecoveryRequest {
+    /// Returns this request as a `plan` command for `repository`.
+    pub fn plan_command(&self, repository: &RepositoryOptions) -> SuggestedCommand {
+        self.start_command(Subcommand::Plan, repository)
+            .append(&self.flags.clusters)
+            .append(&self.flags.stage)
+            .append(&self.flags.plan_only)
+    }
+
+    /// Returns this request as a `propose` command.
+    pub fn propose_command(&self) -> SuggestedCommand {
+        self.start_command(Subcommand::Propose, &self.repository).append(&self.flags.clusters).append(&self.flags.stage)
+    }
+
+    /// Returns this request as a `propose` command for other clusters.
+    pub fn propose_command_for<'a>(&self, clusters: impl IntoIterator<Item = &'a ClusterId>) -> SuggestedCommand {
+        let mut selection = Arguments::new();
+        for cluster in clusters {
+            selection = selection.flag("--cluster", cluster);
+        }
+        selection.redact(&redact::text);
+
+        self.start_command(Subcommand::Propose, &self.repository).append(&self.flags.stage).append(&selection)
+    }
+
+    fn start_command(&self, subcommand: Subcommand, repository: &RepositoryOptions) -> SuggestedCommand {
+        // `plan` finds an uncommitted `leeward.yaml` by itself, but `propose` does not.
+        let config = self.config.as_ref().filter(|file| !file.is_implicit || subcommand == Subcommand::Propose);
+        let repo = (repository.path != Path::new(".")).then(|| repository.path.display());
+
+        let mut sources = Arguments::new()
+            .optional_flag("--repo", repo)
+            .optional_flag("--base", repository.base.as_ref())
+            .optional_flag("--config", config.map(|file| file.path.display()));
+        sources.redact(&redact::text);
+
+        SuggestedCommand::leeward(subcommand).append(&sources).append(&self.flags.settings)
+    }
+}
+
+/// Returns the command to run once the stage is merged. A cluster that waits for a test backup comes first.
+pub fn command_after_merge(recovery: &Recovery, request: &RecoveryRequest) -> Option<Hint> {
+    let clusters = &recovery.plan.clusters;
+    let waiting = clusters.iter().find(|plan| step_after_merge(plan) == Some(NextStep::TakeTestBackup));
+    let plan = waiting.or(clusters.first())?;
+
+    verify_command(recovery, plan, &request.repository, request.access.as_ref()).map(Into::into)
+}
+
+/// Returns the input for the closing sections of the pull request.
+pub fn pull_request_follow_up(recovery: &Recovery, request: &RecoveryRequest) -> FollowUp {
+    // A local path is of no use to reviewers, and would make the text differ between machines.
+    let repository = RepositoryOptions { path: ".".into(), base: request.repository.base.clone() };
+    let clusters = recovery
+        .plan
+        .clusters
+        .iter()
+        .filter_map(|plan| {
+            Some(ClusterFollowUp {
+                state: plan.state?,
+                verify_command: verify_command(recovery, plan, &repository, request.access.as_ref()),
+            })
+        })
+        .collect();
+
+    FollowUp { plan_command: request.plan_command(&repository), base: repository.base, clusters }
+}
+
+fn step_after_merge(plan: &ClusterPlan) -> Option<NextStep> {
+    Some(lifecycle::next_step(plan.state?, Rollout::Merged(BackupEvidence::Unknown)))
+}
+
+fn verify_command(
+    recovery: &Recovery,
+    plan: &ClusterPlan,
+    repository: &RepositoryOptions,
+    access: Option<&Access>,
+) -> Option<SuggestedCommand> {
+    let step = step_after_merge(plan)?;
+    if step == NextStep::Done {
+        return None;
+    }
+
+    let mut command = repository
+        .apply_to(SuggestedCommand::leeward(Subcommand::Verify))
+        .flag("--incident", &recovery.plan.incident)
+        .flag("--cluster", &plan.cluster.id);
+    if let Some(access) = access {
+        command = command.append(&access.to_flags_for(recovery.config.context(&plan.cluster.id)));
+    }
+
+    Some(command.switch_if("--test-backup", step == NextStep::TakeTestBackup))
+}
