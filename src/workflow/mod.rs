@@ -6,6 +6,7 @@ pub(crate) mod declared_clusters;
 pub mod errors;
 pub(crate) mod files;
 pub(crate) mod forges;
+pub(crate) mod incidents;
 pub(crate) mod live_cluster;
 mod options;
 pub mod plan;
@@ -15,6 +16,9 @@ pub mod recovery;
 pub(crate) mod reverted;
 pub(crate) mod roots;
 pub mod sites;
+pub(crate) mod status;
 pub(crate) mod stored_objects;
+pub(crate) mod verify;
+pub(crate) mod withdraw;
 
 pub use options::{BuildOptions, RepositoryOptions};

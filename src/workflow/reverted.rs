@@ -1,50 +1,52 @@
-//! What `status` and `preview` say where somebody takes a stage out of Git by hand: what breaks, once for all clusters of
-//! which the same is true.
+//! The warnings of `status` and `preview` about a stage of an incident that is reverted in Git by hand.
 
 use std::collections::BTreeMap;
 
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
-use crate::model::shell::quoted;
 use crate::report::few;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// A cluster for which a stage is taken out.
+/// A revert that breaks the backups of one cluster.
+// RENAME: HarmfulRevert
 pub(crate) struct Reverted<'a> {
-    /// The incident as it was.
+    /// The incident before the revert.
     pub(crate) incident: &'a Incident,
-    /// Whether an earlier stage of it stays.
+    /// Whether an earlier stage of the incident stays in Git.
+    // RENAME: keeps_earlier_stage
     pub(crate) is_left: bool,
-    /// How the cluster is called.
+    /// The display name of the cluster.
     pub(crate) cluster: String,
-    /// What breaks.
+    /// A description of the damage.
     pub(crate) harm: String,
 }
 
-/// Returns a finding for each harm, with the command that says how to go on.
-pub(crate) fn findings(all: &[Reverted<'_>]) -> Vec<Finding> {
-    let mut alike: BTreeMap<(String, &str), Vec<&Reverted<'_>>> = BTreeMap::new();
-    for one in all {
-        let id = &one.incident.id;
-        let gone = if one.is_left {
-            format!("stage {} of `{id}`", one.incident.stage.word())
-        } else {
-            format!("recovery `{id}`")
-        };
-        alike.entry((gone, &one.harm)).or_default().push(one);
+/// Returns one warning for each group of clusters that lose the same stage with the same damage.
+// RENAME: revert_warnings
+pub(crate) fn findings(reverts: &[Reverted<'_>]) -> Vec<Finding> {
+    let mut groups: BTreeMap<(String, &str), Vec<&Reverted<'_>>> = BTreeMap::new();
+    for revert in reverts {
+        let Incident { id, stage, .. } = revert.incident;
+        let removed =
+            if revert.is_left { format!("stage {} of `{id}`", stage.word()) } else { format!("recovery `{id}`") };
+        groups.entry((removed, &revert.harm)).or_default().push(revert);
     }
-    let finding = |((gone, harm), of): ((String, &str), Vec<&Reverted<'_>>)| {
-        let clusters: Vec<&str> = of.iter().map(|one| one.cluster.as_str()).collect();
-        let hint = if of[0].is_left {
-            format!("leeward status --incident {}", quoted(&of[0].incident.id))
-        } else {
-            diagnose(clusters[0])
-        };
-        Finding::warn("stage-reverted", format!("{} without {gone}: {harm}", few(&clusters))).hint(hint)
-    };
-    alike.into_iter().map(finding).collect()
+
+    let mut warnings = Vec::new();
+    for ((removed, harm), group) in groups {
+        let clusters: Vec<&str> = group.iter().map(|revert| revert.cluster.as_str()).collect();
+        let message = format!("{} without {removed}: {harm}", few(&clusters));
+        warnings.push(Finding::warn("stage-reverted", message).hint(suggest_command(group[0])));
+    }
+
+    warnings
 }
 
-/// Returns the command that says whether the storage works to which backups went back.
-pub(crate) fn diagnose(cluster: &str) -> String {
-    format!("leeward diagnose --cluster {}", quoted(cluster))
+fn suggest_command(revert: &Reverted<'_>) -> SuggestedCommand {
+    if revert.is_left {
+        SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &revert.incident.id)
+    } else {
+        // Backups go to the original storage again, which may still be broken.
+        SuggestedCommand::leeward(Subcommand::Diagnose).flag("--cluster", &revert.cluster)
+    }
 }

@@ -19,7 +19,7 @@ const ARROWS: [(&str, &[&str]); 28] = [
     ("render", &["failure", "kustomize", "model", "plan"]),
     ("preview", &["failure", "model", "redact", "discovery"]),
     ("fleet", &["failure", "model", "preview", "discovery"]),
-    ("verify", &["failure", "model"]),
+    ("verify", &["diagnose", "discovery", "failure", "model", "preview", "render"]),
     ("backups", &["failure", "model"]),
     ("publish", &["model", "discovery"]),
     (

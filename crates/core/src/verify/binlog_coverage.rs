@@ -1,0 +1,64 @@
+//! Checks that the binlogs on the new storage of a planned move start before a backup there.
+//!
+//! A point-in-time restore silently skips transactions between the backup and the first binlog (docs/operator.md,
+//! section 12.4), so a running collector is not enough.
+
+use jiff::Timestamp;
+
+use super::{Check, CheckName, Proof};
+use crate::model::backup::Storage;
+use crate::model::live::Trouble;
+use crate::model::observed::{BackupObject, BackupState};
+use crate::suggestion::{Subcommand, SuggestedCommand};
+
+/// Returns the common start of the object keys of a storage's binlogs.
+pub fn binlog_key_prefix(storage: &Storage) -> String {
+    let (_, folder) = storage.bucket_and_prefix();
+    if folder.is_empty() { "binlog_".to_owned() } else { format!("{folder}/binlog_") }
+}
+
+/// Refines the `passed` check of the collector with the object keys of the binlogs on `storage`.
+pub fn check_binlog_coverage(
+    passed: Check,
+    storage: &Storage,
+    binlog_keys: Result<Vec<String>, Trouble>,
+    backups: &[BackupObject],
+    criteria: &Proof<'_>,
+    now: Timestamp,
+) -> Check {
+    let keys = match binlog_keys {
+        Ok(keys) => keys,
+        Err(error) => return Check { hint: error.hint, ..with_unchecked_note(passed, &error.fact) },
+    };
+
+    let prefix = binlog_key_prefix(storage);
+    let Some(first_event) = keys.iter().filter_map(|key| parse_start_time(key, &prefix)).min() else {
+        return with_unchecked_note(passed, "none is there yet");
+    };
+
+    let covers_a_backup = backups.iter().any(|backup| {
+        backup.state == BackupState::Succeeded
+            && backup.meta.deleted.is_none()
+            && criteria.is_there(backup)
+            && backup.meta.created.is_some_and(|created| created.as_second() >= first_event)
+    });
+    if covers_a_backup {
+        return passed;
+    }
+
+    let start = Timestamp::from_second(first_event).unwrap_or(now);
+    let message =
+        format!("binlogs on `{}` begin at {start}, after every backup there: no restore can use them", storage.name);
+    Check::failed(CheckName::Collector, message)
+        .hint(SuggestedCommand::leeward(Subcommand::Verify).switch("--test-backup"))
+}
+
+/// Parses the time in `binlog_<Unix time of the first event>_<number>_<digest>`.
+fn parse_start_time(key: &str, prefix: &str) -> Option<i64> {
+    key.strip_prefix(prefix)?.split('_').next()?.parse().ok()
+}
+
+fn with_unchecked_note(check: Check, reason: &str) -> Check {
+    let message = format!("{}; not checked: whether its binlogs reach back to a backup: {reason}", check.fact);
+    Check { fact: message, ..check }
+}

@@ -1,0 +1,80 @@
+//! Finds the Flux Kustomization or Argo CD Application that deploys a cluster, among the live objects that were read.
+
+use serde_json::Value;
+
+use super::{Applier, Argo, DesiredCluster, Flux};
+use crate::model::live::{Live, Reading};
+use crate::model::object::{Object, ObjectId};
+use crate::preview;
+
+const FLUX_KUSTOMIZE_GROUP: &str = "kustomize.toolkit.fluxcd.io";
+
+/// Returns whether an object is a Flux Kustomization or an Argo CD Application.
+pub fn is_controller_object(id: &ObjectId) -> bool {
+    id.group == FLUX_KUSTOMIZE_GROUP || (id.group == "argoproj.io" && id.kind == "Application")
+}
+
+/// Returns the sources, such as a `GitRepository`, that the live Flux Kustomizations refer to.
+pub fn flux_source_ids(live: &Live) -> Vec<ObjectId> {
+    let kustomizations = live.objects.iter().filter(|(id, _)| id.group == FLUX_KUSTOMIZE_GROUP);
+    kustomizations.filter_map(|(_, reading)| flux_source_id(reading.found()?)).collect()
+}
+
+fn flux_source_id(kustomization: &Value) -> Option<ObjectId> {
+    let source = kustomization.pointer("/spec/sourceRef")?;
+    let kind = non_empty(&source["kind"])?;
+    let name = non_empty(&source["name"])?;
+    let namespace = non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
+
+    Some(ObjectId::within(("source.toolkit.fluxcd.io", "v1", kind), (namespace, name)))
+}
+
+fn non_empty(value: &Value) -> Option<&str> {
+    value.as_str().filter(|text| !text.is_empty())
+}
+
+/// Returns the controller object that Git declares for the cluster, or else the one that the live cluster refers to.
+/// The result can borrow the object's display name from `name_buffer`.
+pub fn find_controller<'a>(live: &'a Live, desired: &'a DesiredCluster, name_buffer: &'a mut String) -> Applier<'a> {
+    if let Some(declared) = find_declared_controller(live, desired) {
+        return declared;
+    }
+
+    let Some((id, reading)) = live.objects.iter().find(|(id, _)| is_controller_object(id)) else {
+        return Applier::Nobody;
+    };
+
+    *name_buffer = id.to_string();
+    match reading {
+        Reading::Found(object) => classify_controller(object, live, desired),
+        Reading::Unread(error) => Applier::Unread(name_buffer, error),
+        Reading::Absent(_) => Applier::Absent(name_buffer),
+    }
+}
+
+/// Git can declare several owners of a root, one per site. The first that is active on this API server wins.
+fn find_declared_controller<'a>(live: &'a Live, desired: &'a DesiredCluster) -> Option<Applier<'a>> {
+    let mut fallback = None;
+
+    for owner in desired.root.owners() {
+        match live.objects.get(&Object::new(owner.manifest.clone()).id) {
+            Some(Reading::Found(object)) if preview::is_elsewhere(&owner.manifest, object) => {
+                fallback = Some(Applier::Elsewhere(&owner.object));
+            }
+            Some(Reading::Found(object)) => return Some(classify_controller(object, live, desired)),
+            Some(Reading::Unread(error)) => return Some(Applier::Unread(&owner.object, error)),
+            Some(Reading::Absent(_)) | None => fallback = fallback.or(Some(Applier::Absent(&owner.object))),
+        }
+    }
+
+    fallback
+}
+
+fn classify_controller<'a>(object: &'a Value, live: &'a Live, desired: &'a DesiredCluster) -> Applier<'a> {
+    if object["kind"] == "Application" {
+        return Applier::Argo(Argo { object, root: desired.root.path.as_str(), cluster: desired.name() });
+    }
+
+    let source = flux_source_id(object).and_then(|id| live.objects.get(&id)).and_then(Reading::found);
+    Applier::Flux(Flux { object, source })
+}

@@ -1,0 +1,105 @@
+//! A cluster as Git declares it, and the comparison of its backup settings with the live object.
+//!
+//! The comparison previews Git against itself and takes the reported drift. That way it ignores the same things as
+//! `preview` does: defaults, fields that the operator writes, substituted variables and namespaces.
+
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use serde_json::Value;
+
+use super::{Intended, Missing};
+use crate::discovery::{Owner, Root};
+use crate::model::cluster::Cluster;
+use crate::model::live::{Live, Reading};
+use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::version::Rules;
+use crate::preview::{self, Deployed, Merged, ObjectPreview, Options, SecretReading};
+
+const BACKUP_POINTER: &str = "/spec/backup";
+
+/// A cluster as one commit builds it.
+#[derive(Debug)]
+pub struct DesiredCluster {
+    pub root: Root,
+    /// The input of the preview: only the cluster's object, the same before and after.
+    pub deployed: Deployed,
+    pub cluster: Cluster,
+    pub namespace: String,
+    /// The behaviour of the cluster's operator version.
+    pub rules: Rules,
+}
+
+impl DesiredCluster {
+    pub fn name(&self) -> &str {
+        &self.cluster.id.name
+    }
+
+    /// Returns the id of the live `PerconaXtraDBCluster`.
+    pub fn object_id(&self) -> ObjectId {
+        ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (&self.namespace, self.name()))
+    }
+
+    /// Finds the backup settings that the live object lacks. `schemas` has the API server's schemas by API version.
+    pub fn compare_with_live(&self, live: &Live, schemas: &BTreeMap<String, Value>) -> anyhow::Result<Intended> {
+        let id = ObjectId { namespace: Some(self.namespace.clone()), ..self.deployed.after[0].id.clone() };
+        match live.objects.get(&id) {
+            Some(Reading::Found(_)) => {}
+            Some(Reading::Unread(error)) => return Ok(Intended::Unread(error.clone())),
+            Some(Reading::Absent(_)) | None => return Ok(Intended::Absent(id.to_string())),
+        }
+
+        let live = Live { documents: schemas.clone(), ..live.clone() };
+        let controller = preview::controller(&self.owner_manifests(&live), &live, &self.deployed, None);
+        let operator = self.cluster.cr_version.clone();
+        let options = Options { secrets: SecretReading::NotRead, operator, merged: Merged::default() };
+        let objects = preview::preview(&self.deployed, &controller, &live, &options).objects;
+
+        let object = objects.iter().find(|object| object.id == id);
+        Ok(self.backup_drift(object.with_context(|| format!("the preview does not have `{id}`"))?))
+    }
+
+    /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that are active on this API server.
+    fn owner_manifests(&self, live: &Live) -> Vec<Value> {
+        let is_active = |owner: &&Owner| {
+            let object = live.objects.get(&Object::new(owner.manifest.clone()).id).and_then(Reading::found);
+            object.is_some_and(|object| !preview::is_elsewhere(&owner.manifest, object))
+        };
+
+        let mut owners: Vec<&Owner> = self.root.owners().collect();
+        if owners.iter().any(is_active) {
+            owners.retain(is_active);
+        }
+
+        owners.into_iter().map(|owner| owner.manifest.clone()).collect()
+    }
+
+    fn backup_drift(&self, object: &ObjectPreview) -> Intended {
+        // `before` is the value in Git. Fields that exist only in the live object do not matter.
+        let drifted = object.drift.iter().filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
+        let uncertain = object
+            .unsure
+            .iter()
+            .filter(|field| is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer));
+
+        Intended::Compared {
+            missing: drifted.map(|change| Missing { path: change.path.clone(), by: change.by.clone() }).collect(),
+            unsure: uncertain.map(|field| (field.path.clone(), field.why.clone())).collect(),
+            summary: self.summarize_backup_spec(),
+        }
+    }
+
+    fn summarize_backup_spec(&self) -> String {
+        let spec = &self.cluster.backup;
+        let count = |number: usize, noun: &str| format!("{number} {noun}{}", if number == 1 { "" } else { "s" });
+
+        let storages = count(spec.storages.len(), "storage");
+        let schedules = count(spec.schedules.len(), "schedule");
+        let pitr = if spec.pitr.enabled { "on" } else { "off" };
+        format!("{storages}, {schedules}, point-in-time recovery {pitr}")
+    }
+}
+
+fn is_backup_field(pointer: &str) -> bool {
+    pointer == BACKUP_POINTER || pointer.starts_with(&format!("{BACKUP_POINTER}/"))
+}

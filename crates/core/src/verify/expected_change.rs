@@ -1,0 +1,97 @@
+//! The change that is being verified, and the expectations that follow from it: which backups prove it, which Secrets
+//! it needs, and how long its binlog collector may take to start.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::{Attempt, DesiredCluster, KEYS, Proof};
+use crate::model::backup::Backup;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::model::observed::BackupObject;
+
+/// For this long after the change was applied, errors may come from a binlog collector that is still starting.
+const COLLECTOR_GRACE_PERIOD: SignedDuration = SignedDuration::from_mins(5);
+
+/// One stage of an incident for one cluster, according to Git.
+#[derive(Debug)]
+pub struct ExpectedChange<'a> {
+    pub incident: &'a Incident,
+    pub stage: Stage,
+    pub desired: &'a DesiredCluster,
+    /// The storages on which a backup counts as proof.
+    pub storages: &'a [String],
+    /// When this version of the change was merged.
+    pub merged_at: Option<Timestamp>,
+    /// Identifies this version of the change in the labels of test backups.
+    pub digest: &'a str,
+}
+
+impl ExpectedChange<'_> {
+    pub fn backup_spec(&self) -> &Backup {
+        &self.desired.cluster.backup
+    }
+
+    /// Returns the conditions under which a backup proves the change.
+    pub fn proof_criteria(&self) -> Proof<'_> {
+        Proof {
+            incident: &self.incident.id,
+            cluster: self.desired.name(),
+            storages: self.storages,
+            since: self.merged_at,
+            change: self.digest,
+            home: self.backup_spec(),
+        }
+    }
+
+    /// Describes the test backup for the change. It prefers a storage that a schedule writes to.
+    pub fn test_backup(&self) -> Attempt<'_> {
+        let mut scheduled = self.backup_spec().schedules.iter().map(|schedule| &schedule.storage);
+        let storage = scheduled.find(|name| self.storages.contains(name)).or(self.storages.first());
+
+        Attempt {
+            stage: self.stage,
+            namespace: &self.desired.namespace,
+            proof: self.proof_criteria(),
+            storage: storage.map(String::as_str).unwrap_or_default(),
+            rules: self.desired.rules,
+        }
+    }
+
+    /// Returns the end of the collector's grace period, if this stage starts the collector.
+    pub fn collector_grace_end(&self, applied_at: Timestamp) -> Option<Timestamp> {
+        let starts_collector = self.stage.has_reached(Stage::Resume) && self.backup_spec().pitr_on().is_some();
+        starts_collector.then(|| applied_at.saturating_add(COLLECTOR_GRACE_PERIOD).unwrap_or(applied_at))
+    }
+
+    /// Returns whether this is the stage of a planned move that sends the binlogs to the new storage.
+    pub fn is_planned_binlog_move(&self) -> bool {
+        self.incident.action == Action::Move && self.stage == Stage::Resume
+    }
+
+    pub fn is_on_failed_storage(&self, backup: &BackupObject) -> bool {
+        self.incident.action.is_outage() && self.incident.from.storages.contains(&backup.storage)
+    }
+
+    /// Returns the names of the Secrets that the new storages use, each with the keys that it needs.
+    pub fn required_secrets(&self) -> BTreeMap<&str, BTreeSet<&str>> {
+        let target = &self.incident.to;
+        let mut secrets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+
+        for name in target.storages.iter().chain([&target.binlogs]).filter(|name| !name.is_empty()) {
+            let Some(storage) = self.backup_spec().storages.get(name) else { continue };
+            if storage.kind() == "s3"
+                && let Some(secret) = storage.credentials_secret()
+            {
+                secrets.entry(secret).or_default().extend(KEYS);
+            }
+
+            let ca_bundle = &storage.value["s3"]["caBundle"];
+            if let Some(secret) = ca_bundle["name"].as_str().filter(|name| !name.is_empty()) {
+                secrets.entry(secret).or_default().extend(ca_bundle["key"].as_str());
+            }
+        }
+
+        secrets
+    }
+}

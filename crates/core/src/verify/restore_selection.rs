@@ -1,0 +1,111 @@
+//! Selects the backups for `verify --restore-manifest`: one on the new storage and one on the failed storage.
+//! A restore includes point-in-time recovery (PITR) only if the binlogs are known to follow its backup without a gap.
+
+use jiff::Timestamp;
+
+use super::ExpectedChange;
+use crate::model::observed::{BackupObject, BackupState};
+use crate::render::restore::{Restore, restore_name};
+
+const BINLOG_GAP: &str = "the operator knows of no binlogs that follow this backup without a gap";
+
+enum Pitr<'a> {
+    Included { storage: &'a str },
+    Omitted { reason: String },
+}
+
+/// Returns up to two restores. On the new storage, `verified_backup` takes precedence over the newest backup.
+pub fn select_restores(
+    change: &ExpectedChange<'_>,
+    backups: &[BackupObject],
+    verified_backup: Option<&str>,
+    collector_created_at: Option<Timestamp>,
+) -> Vec<Restore> {
+    let incident = change.incident;
+    let usable = backups.iter().filter(|backup| {
+        backup.cluster == change.desired.name()
+            && backup.state == BackupState::Succeeded
+            && backup.meta.deleted.is_none()
+    });
+    let newest_on = |storages: &[String]| {
+        usable.clone().filter(|backup| storages.contains(&backup.storage)).max_by_key(|backup| backup.completed)
+    };
+
+    let mut selected = Vec::new();
+    let verified = usable.clone().find(|backup| Some(backup.meta.name.as_str()) == verified_backup);
+    if let Some(backup) = verified.or_else(|| newest_on(&incident.to.storages)) {
+        let pitr = pitr_on_new_storage(change, backup, collector_created_at);
+        selected.push(build_restore("new", "the backup on the new storage", &incident.id, backup, pitr));
+    }
+
+    let mut failed_storages = incident.from.storages.clone();
+    failed_storages.retain(|name| !incident.to.storages.contains(name));
+    if let Some(backup) = newest_on(&failed_storages) {
+        let pitr = pitr_on_failed_storage(change, backup);
+        selected.push(build_restore("old", "the newest backup on the failed storage", &incident.id, backup, pitr));
+    }
+
+    selected
+}
+
+fn pitr_on_new_storage<'a>(
+    change: &'a ExpectedChange<'_>,
+    backup: &BackupObject,
+    collector_created_at: Option<Timestamp>,
+) -> Pitr<'a> {
+    let storage = change.backup_spec().pitr_on().unwrap_or_default();
+    let is_collector_older =
+        collector_created_at.zip(backup.meta.created).is_some_and(|(collector, backup)| collector <= backup);
+
+    let reason = if storage.is_empty() {
+        "it is off"
+    } else if !is_collector_older {
+        "binlogs are collected only since after this backup, so changes in between may be missing"
+    } else if !reports_continuous_binlogs(backup) {
+        BINLOG_GAP
+    } else {
+        return Pitr::Included { storage };
+    };
+    Pitr::Omitted { reason: reason.to_owned() }
+}
+
+/// PITR is always omitted here. The operator reports the time of the last binlog without checking that the binlogs
+/// reach back to the backup (docs/operator.md, sections 9 and 12.4).
+fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) -> Pitr<'static> {
+    let storage = change.incident.pitr.storage_was.as_str();
+
+    let reason = if !change.incident.pitr.was_enabled || !change.backup_spec().storages.contains_key(storage) {
+        "it was off, or its storage is gone".to_owned()
+    } else if reports_continuous_binlogs(backup) {
+        format!("whether the binlogs on {storage} reach back to this backup is not known; if they do, add `pitr`")
+    } else {
+        BINLOG_GAP.to_owned()
+    };
+    Pitr::Omitted { reason }
+}
+
+fn reports_continuous_binlogs(backup: &BackupObject) -> bool {
+    backup.restorable.is_some() && backup.pitr_ready != Some(false)
+}
+
+fn build_restore(
+    name_part: &str,
+    description: &str,
+    incident_id: &str,
+    backup: &BackupObject,
+    pitr: Pitr<'_>,
+) -> Restore {
+    let completed = backup.completed.map(|time| format!(" of {time}")).unwrap_or_default();
+    let (binlogs, reason) = match pitr {
+        Pitr::Included { storage } => (storage.to_owned(), String::new()),
+        Pitr::Omitted { reason } => (String::new(), reason),
+    };
+
+    Restore {
+        what: format!("{description}, {}{completed}", backup.storage),
+        name: restore_name(name_part, incident_id, &format!("{}/{}", backup.meta.namespace, backup.meta.name)),
+        backup: backup.meta.name.clone(),
+        binlogs,
+        why: reason,
+    }
+}

@@ -1,0 +1,119 @@
+//! `leeward verify`: checks that backups succeed after a merge. Also passes the verdict to the pull request and to the
+//! CI pipeline.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::Answer;
+use super::comment::Comments;
+use super::outputs::{self, Ended, StepOutputs};
+use crate::cli::{Format, SecretUse, VerifyArgs, repeat_flags};
+use crate::forge::Marker;
+use crate::git::Repository;
+use crate::kubernetes::How;
+use crate::model::name::IncidentId;
+use crate::report::Report as _;
+use crate::suggestion::Arguments;
+use crate::suggestion::Subcommand::Verify;
+use crate::workflow::incidents::{ProposalQuery, branch_name};
+use crate::workflow::verify::{BackupSelection, STEP_TIMEOUT, VerifyOutcome, VerifyRequest, verify_proposal};
+use crate::workflow::{BuildOptions, RepositoryOptions};
+
+/// The names of the values that later steps of a pipeline can read.
+const PIPELINE_OUTPUTS: [&str; 4] = ["verdict", "backup", "pull-request-number", "operation"];
+
+const FORGE_TIMEOUT: Duration = Duration::from_mins(1);
+
+pub(super) fn run(
+    args: &VerifyArgs,
+    format: Format,
+    now: Timestamp,
+    on_progress: &dyn Fn(&str),
+) -> anyhow::Result<Answer> {
+    let result =
+        verify_proposal(&to_request(args), now, on_progress).and_then(|outcome| publish(outcome, args, format));
+    outputs::written(&args.pipeline, &PIPELINE_OUTPUTS, result)
+}
+
+fn to_request(args: &VerifyArgs) -> VerifyRequest {
+    let VerifyArgs { proposal, live, backup, wait, .. } = args;
+    let selection_flags = ["--repo", "--base", "--incident", "--stage", "--cluster", "--fetch"];
+
+    VerifyRequest {
+        proposal: ProposalQuery {
+            repository: RepositoryOptions { path: proposal.repo.clone(), base: proposal.base.clone() },
+            incident: proposal.incident.clone(),
+            stage: proposal.stage,
+            cluster: proposal.cluster.clone(),
+            build_flags: repeat_flags(Verify, proposal).without(&selection_flags),
+        },
+        fetch: proposal.fetch,
+        remote: args.comment.remote.clone(),
+        build: BuildOptions { choice: proposal.builder, timeout: STEP_TIMEOUT },
+        restrictor: proposal.load_restrictor.map(Into::into),
+        operator_version: live.operator_version.clone(),
+        access: live.cluster.to_access(STEP_TIMEOUT),
+        secrets: match live.secrets {
+            SecretUse::None => None,
+            SecretUse::Metadata => Some(How::MetadataOnly),
+            SecretUse::Values => Some(How::Whole),
+        },
+        reconcile: wait.reconcile,
+        timeout: Duration::from_secs(wait.timeout),
+        backup: match &backup.backup {
+            Some(name) => BackupSelection::Named(name.clone()),
+            None if backup.test_backup => BackupSelection::Test,
+            None => BackupSelection::Existing,
+        },
+        storage: backup.storage.clone(),
+        credentials_file: backup.credentials.clone(),
+        ca_file: backup.ca_file.clone(),
+        verdict_file: wait.verdict_out.clone(),
+        restore_file: backup.restore_manifest.clone(),
+        access_flags: live.cluster.to_flags(),
+        rerun_flags: rerun_flags(args),
+    }
+}
+
+fn rerun_flags(args: &VerifyArgs) -> Arguments {
+    let mut flags = repeat_flags(Verify, &args.live)
+        .append(&repeat_flags(Verify, &args.backup))
+        .append(&repeat_flags(Verify, &args.wait));
+    if args.comment.comment {
+        flags = flags.append(&repeat_flags(Verify, &args.comment));
+    }
+
+    flags.without(&["--test-backup", "--backup", "--timeout", "--reconcile", "--pull-request", "--forge"])
+}
+
+/// Renders the report, collects the pipeline outputs, and posts the comment if it was requested.
+fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> Ended {
+    let VerifyOutcome { report, notes, write_errors } = outcome;
+    let mut output = Answer { code: report.verdict.exit_code(), notes, ..Answer::of(&report, format) };
+    for error in &write_errors {
+        output.missed(error);
+    }
+
+    let backup_name = report.backup.as_ref().map(|backup| backup.name.clone()).unwrap_or_default();
+    let mut step_outputs = StepOutputs {
+        values: vec![("verdict", report.verdict.word().replace(' ', "-")), ("backup", backup_name)],
+        summary: Some(report.markdown(usize::MAX)),
+        found: Some("failed"),
+        ..StepOutputs::default()
+    };
+
+    // The pull request is usually merged by now. The marker in its description still identifies it.
+    let marker = Marker::new(&IncidentId::parse(&report.incident)?, report.stage);
+    let comments = Comments {
+        asked: &args.comment,
+        timeout: FORGE_TIMEOUT.as_secs(),
+        kind: "verify",
+        branch: &branch_name(&report.incident, report.stage),
+        past: Some((&report.base, marker)),
+    };
+    let repository = Repository::open(&args.proposal.repo)?;
+    comments.keep(&repository, |limit| report.comments("verify", limit), (&mut output, &mut step_outputs));
+
+    Ok((output, step_outputs))
+}

@@ -1,0 +1,171 @@
+//! Names and reads the branches on which leeward proposes changes: `leeward/<incident>/<stage>`.
+//!
+//! Anybody can push such a branch, so an unreadable one does not block other incidents. A merged branch never counts
+//! as open again, even if its incident was later removed from the base.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use anyhow::Context as _;
+
+use super::files::{is_in_overlay_of, read_stage};
+use crate::git::{Base, Commit, Repository, Tree};
+use crate::kustomize::files::{Entry, Files as _};
+use crate::model::finding::Finding;
+use crate::model::incident::{Incident, Stage};
+use crate::model::name::IncidentId;
+use crate::model::path::RepoPath;
+use crate::workflow::recovery::placed;
+
+/// Returns the name of the branch that proposes a stage of an incident.
+pub fn branch_name(incident_id: &str, stage: Stage) -> String {
+    format!("leeward/{incident_id}/{}", stage.word())
+}
+
+/// Returns the incident id in the name of one of leeward's branches.
+pub(super) fn incident_id_of(branch: &str) -> Option<&str> {
+    branch.split('/').nth(1)
+}
+
+/// The contents of leeward's local and remote-tracking branches.
+#[derive(Debug, Default)]
+// RENAME: IncidentBranches
+pub struct Branches {
+    /// The incidents on unmerged branches, each after the name of its branch.
+    pub open: Vec<(String, Incident)>,
+    /// The newest commit of each unmerged branch.
+    // RENAME: open_tips
+    pub tips: BTreeMap<String, Commit>,
+    /// The newest commit of each merged or squashed branch.
+    // RENAME: merged_tips
+    pub merged: BTreeMap<String, Commit>,
+    /// The incident ids of all branches. A new incident must not reuse one, because it would get the schedule names of
+    /// existing backups (docs/operator.md, section 5).
+    // RENAME: used_ids
+    pub taken: BTreeSet<String>,
+    /// A warning for each unreadable branch.
+    pub findings: Vec<Finding>,
+}
+
+impl Branches {
+    pub(crate) fn open_incident_ids(&self) -> BTreeSet<&str> {
+        valid_incident_ids(&self.tips)
+    }
+
+    pub(super) fn merged_incident_ids(&self) -> BTreeSet<&str> {
+        valid_incident_ids(&self.merged)
+    }
+}
+
+fn valid_incident_ids(tips: &BTreeMap<String, Commit>) -> BTreeSet<&str> {
+    tips.keys().filter_map(|branch| incident_id_of(branch)).filter(|id| IncidentId::parse(id).is_ok()).collect()
+}
+
+/// Reads leeward's branches.
+///
+/// # Errors
+/// Fails if a branch of the incident `required_id` is unreadable. Other unreadable branches become findings.
+pub fn read_branches(repository: &Repository, base: &Base, required_id: Option<&str>) -> anyhow::Result<Branches> {
+    let mut branches = Branches::default();
+
+    for (name, tip) in repository.leeward_branches()? {
+        let Some(id) = incident_id_of(&name) else { continue };
+        branches.taken.insert(id.to_owned());
+
+        match read_branch(repository, base, id, &tip) {
+            Ok(BranchContent::Merged) => {
+                branches.merged.insert(name, tip);
+            }
+            Ok(BranchContent::Open(incidents)) => {
+                branches.open.extend(incidents.into_iter().map(|incident| (name.clone(), incident)));
+                branches.tips.insert(name, tip);
+            }
+            Err(error) if required_id == Some(id) => {
+                return Err(error.context(format!("failed to read branch `{name}`")));
+            }
+            Err(error) => {
+                let message = format!("branch `{name}` cannot be read and is left out: {}", error.root_cause());
+                branches.findings.push(Finding::warn("branch-unreadable", message));
+            }
+        }
+    }
+
+    Ok(branches)
+}
+
+enum BranchContent {
+    Merged,
+    /// The incident files that the branch adds to the base or changes there.
+    Open(Vec<Incident>),
+}
+
+fn read_branch(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> anyhow::Result<BranchContent> {
+    if repository.is_ancestor(tip, &base.commit)? || was_squashed(repository, base, id, tip)? {
+        return Ok(BranchContent::Merged);
+    }
+
+    let tree = repository.tree(tip)?;
+    let mut incidents = Vec::new();
+    for path in changed_incident_files(repository, &base.commit, tip, id)? {
+        if !matches!(tree.entry(&path)?, Some(Entry::File { .. })) {
+            continue;
+        }
+
+        let bytes = tree.read(&path)?;
+        let text = std::str::from_utf8(&bytes).with_context(|| format!("failed to read `{path}`"))?;
+        let incident = Incident::parse(text).with_context(|| format!("failed to read `{path}`"))?;
+        if placed(&RepoPath::parse(&path)?.parent(), &incident) {
+            incidents.push(incident);
+        }
+    }
+
+    Ok(BranchContent::Open(incidents))
+}
+
+/// Returns whether the base ever received the stages of a branch without its commits, as in a squash or rebase merge.
+fn was_squashed(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> anyhow::Result<bool> {
+    let Some(merge_base) = repository.merge_base(tip, &base.commit)? else { return Ok(false) };
+
+    let tree = repository.tree(tip)?;
+    let mut proposed_stages = BTreeMap::new();
+    for path in changed_incident_files(repository, &merge_base, tip, id)? {
+        let stage = read_stage(&tree, &path)?;
+        proposed_stages.insert(path, stage);
+    }
+
+    // A stage can be proposed again on a base that already has it. Then the stage says nothing about a merge.
+    if has_stages(&repository.tree(&merge_base)?, &proposed_stages)? {
+        return Ok(false);
+    }
+
+    for commit in repository.commits_since(tip, &base.commit)? {
+        if has_stages(&repository.tree(&commit)?, &proposed_stages)? {
+            return Ok(true);
+        }
+    }
+
+    Ok(false)
+}
+
+/// Returns whether each incident file has reached its stage. `None` stands for a file that a cleanup removes.
+fn has_stages(tree: &Tree<'_>, stages: &BTreeMap<String, Option<Stage>>) -> anyhow::Result<bool> {
+    for (path, expected) in stages {
+        match (read_stage(tree, path)?, *expected) {
+            (Some(actual), Some(expected)) if actual.has_reached(expected) => {}
+            (None, None) => {}
+            _ => return Ok(false),
+        }
+    }
+
+    Ok(true)
+}
+
+fn changed_incident_files(
+    repository: &Repository,
+    before: &Commit,
+    after: &Commit,
+    id: &str,
+) -> anyhow::Result<Vec<String>> {
+    let mut paths = repository.changed_paths(before, after)?;
+    paths.retain(|path| is_in_overlay_of(path, id) && path.ends_with("/incident.yaml"));
+    Ok(paths)
+}

@@ -1,0 +1,134 @@
+//! Searches the history of the base branch for the commits that merged, edited or reverted an incident's overlay.
+
+use super::files::{INCIDENT_FILE, parse_stage};
+use crate::git::{Base, Commit, Landing, Repository};
+use crate::kustomize::files::Files as _;
+use crate::model::incident::{Incident, Stage};
+use crate::model::path::RepoPath;
+use crate::model::yaml::has_same_values;
+
+/// The history of one overlay on the base branch.
+pub(super) struct OverlayHistory<'a> {
+    pub(super) repository: &'a Repository,
+    pub(super) base: &'a Base,
+    pub(super) folder: &'a RepoPath,
+    pub(super) incident: &'a Incident,
+}
+
+/// A commit that took an incident back to an earlier stage.
+pub(super) struct StageRevert {
+    pub(super) removed_stage: Stage,
+    pub(super) commit: Commit,
+}
+
+impl OverlayHistory<'_> {
+    /// Finds out when the incident reached `stage` or a later stage.
+    pub(super) fn trace_stage(&self, stage: Stage) -> anyhow::Result<Landing> {
+        self.trace_incident_file(&|bytes| parse_stage(bytes).is_some_and(|found| found.has_reached(stage)))
+    }
+
+    /// Returns the commit that added the incident to the base, at any stage.
+    pub(super) fn find_addition(&self) -> anyhow::Result<Option<Commit>> {
+        Ok(merging_commit(self.trace_incident_file(&|_| true)?))
+    }
+
+    /// Returns the commit that removed the incident from the base.
+    pub(super) fn find_removal(&self) -> anyhow::Result<Option<Commit>> {
+        Ok(match self.trace_incident_file(&|_| true)? {
+            Landing::TakenOut(commit) => Some(commit),
+            Landing::Stands { .. } | Landing::Never => None,
+        })
+    }
+
+    /// Returns the revert, if the incident came to its current stage from a later one.
+    pub(super) fn find_stage_revert(&self) -> anyhow::Result<Option<StageRevert>> {
+        let current_stage = self.incident.stage;
+        let trace = self.trace_incident_file(&|bytes| parse_stage(bytes) == Some(current_stage))?;
+        let Some(commit) = merging_commit(trace) else { return Ok(None) };
+
+        // The first commit of a repository has no parent.
+        let Ok(parent) = self.repository.base(Some(&format!("{}^", commit.id))) else { return Ok(None) };
+        let file = self.folder.join(INCIDENT_FILE)?;
+        let Ok(previous_file) = self.repository.tree(&parent.commit)?.read(file.as_str()) else { return Ok(None) };
+
+        Ok(match parse_stage(&previous_file) {
+            Some(stage) if !current_stage.has_reached(stage) => Some(StageRevert { removed_stage: stage, commit }),
+            _ => None,
+        })
+    }
+
+    /// Names an overlay file that was deleted or edited by hand, and the commit of the edit.
+    pub(super) fn describe_manual_edit(&self) -> anyhow::Result<Option<String>> {
+        let tree = self.repository.tree(&self.base.commit)?;
+
+        for file in self.overlay_files()? {
+            let Ok(content) = tree.read(file.as_str()) else { return Ok(Some(format!("`{file}` is gone"))) };
+            let trace = self.trace_file(&file, &|bytes| has_same_values(bytes, &content))?;
+
+            if let Some(commit) = merging_commit(trace)
+                && !self.is_generated_commit(&commit)?
+                && !self.has_generated_content(&file, &content)?
+            {
+                return Ok(Some(format!("`{file}` by {}", describe_commit(&commit))));
+            }
+        }
+
+        Ok(None)
+    }
+
+    /// Returns whether a commit comes from leeward. A squash merge can drop leeward's trailer, so a commit that changes
+    /// all overlay files together counts too.
+    fn is_generated_commit(&self, commit: &Commit) -> anyhow::Result<bool> {
+        if self.repository.is_leewards(commit, &self.incident.id)? {
+            return Ok(true);
+        }
+
+        for file in self.overlay_files()? {
+            if !self.repository.is_changed_by(commit, file.as_str())? {
+                return Ok(false);
+            }
+        }
+
+        Ok(true)
+    }
+
+    /// Returns whether a file has the content that leeward last wrote, as it does after a manual edit was reverted.
+    fn has_generated_content(&self, file: &RepoPath, content: &[u8]) -> anyhow::Result<bool> {
+        let stage_merge = merging_commit(self.trace_stage(self.incident.stage)?);
+        let newest_with_trailer = self.repository.newest_ours(&self.base.commit, &self.incident.id)?;
+
+        for commit in newest_with_trailer.into_iter().chain(stage_merge) {
+            let earlier = self.repository.tree(&commit)?.read(file.as_str());
+            if earlier.is_ok_and(|earlier| has_same_values(&earlier, content)) && self.is_generated_commit(&commit)? {
+                return Ok(true);
+            }
+        }
+
+        Ok(false)
+    }
+
+    fn overlay_files(&self) -> anyhow::Result<[RepoPath; 2]> {
+        Ok([self.folder.join("backup-patch.yaml")?, self.folder.join(INCIDENT_FILE)?])
+    }
+
+    fn trace_incident_file(&self, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<Landing> {
+        self.trace_file(&self.folder.join(INCIDENT_FILE)?, condition)
+    }
+
+    /// Finds the commit since which the content of a file meets `condition`, or no longer does.
+    fn trace_file(&self, file: &RepoPath, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<Landing> {
+        self.repository.landing(&self.base.commit, file.as_str(), &self.incident.id, condition)
+    }
+}
+
+/// Returns the merge commit of a change, or its own commit if it reached the base without one.
+fn merging_commit(trace: Landing) -> Option<Commit> {
+    match trace {
+        Landing::Stands { commit, merge } => merge.or(commit),
+        Landing::TakenOut(_) | Landing::Never => None,
+    }
+}
+
+pub(super) fn describe_commit(commit: &Commit) -> String {
+    format!("{} `{}`", commit.short(), commit.summary)
+}

@@ -1,0 +1,98 @@
+//! Combines the merged, proposed and removed incidents of a repository into one list.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use jiff::Timestamp;
+
+use super::read_branches;
+use super::record::{IncidentRecord, RecordKey};
+use super::search::IncidentSearch;
+use crate::git::{Base, Repository};
+use crate::model::cluster::ClusterId;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Incident};
+use crate::report::Standing;
+
+/// Incidents by the `group_key` of their cluster.
+pub(crate) type IncidentsByCluster = BTreeMap<ClusterId, Vec<Incident>>;
+
+pub(crate) struct IncidentList {
+    /// One record for each cluster of each incident, oldest first.
+    pub(crate) records: Vec<IncidentRecord>,
+    /// Warnings about misplaced files and unreadable branches.
+    pub(crate) findings: Vec<Finding>,
+    /// The ids of the incidents that have several clusters.
+    pub(crate) multi_cluster_ids: BTreeSet<String>,
+    /// The incidents of the base branch.
+    pub(crate) merged: IncidentsByCluster,
+}
+
+/// Lists all incidents. An unreadable branch is an error only if it belongs to the incident `required_id`.
+pub(crate) fn list_incidents(
+    repository: &Repository,
+    base: &Base,
+    required_id: Option<&str>,
+    now: Timestamp,
+) -> anyhow::Result<IncidentList> {
+    let branches = read_branches(repository, base, required_id)?;
+    let search = IncidentSearch::new(repository, base, &branches, now);
+
+    let (mut records, mut findings) = search.find_merged()?;
+    findings.extend(branches.findings.iter().cloned());
+
+    // An incident with an unreadable file is still merged, so it must not also be listed as proposed or removed.
+    let unreadable = records.iter().filter(|record| record.incident.is_none());
+    let unreadable_folders: Vec<_> = unreadable.map(|record| record.folder.clone()).collect();
+    let is_new = |record: &IncidentRecord| !unreadable_folders.iter().any(|folder| record.has_overlay_in(folder));
+
+    let proposed = search.find_proposed(&record_keys(&records))?;
+    records.extend(proposed.into_iter().filter(is_new));
+    let removed = search.find_removed(&record_keys(&records))?;
+    records.extend(removed.into_iter().filter(is_new));
+
+    let merged = group_merged_by_cluster(&records);
+    mark_superseded(&mut records, &merged);
+    records.sort_by_key(|record| {
+        let opened_at = record.incident.as_ref().map(|incident| incident.opened_at.clone());
+        (opened_at, record.id.clone(), record.folder.clone())
+    });
+
+    Ok(IncidentList { multi_cluster_ids: repeated_ids(&records), records, findings, merged })
+}
+
+fn record_keys(records: &[IncidentRecord]) -> BTreeSet<RecordKey> {
+    records.iter().filter_map(|record| record.incident.as_ref()).map(RecordKey::new).collect()
+}
+
+fn repeated_ids(records: &[IncidentRecord]) -> BTreeSet<String> {
+    let mut seen = BTreeSet::new();
+    records.iter().map(|record| &record.id).filter(|id| !seen.insert(*id)).cloned().collect()
+}
+
+fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {
+    let mut merged = IncidentsByCluster::new();
+    for record in records.iter().filter(|record| record.is_active()) {
+        if let Some(incident) = &record.incident {
+            merged.entry(incident.cluster.group_key()).or_default().push(incident.clone());
+        }
+    }
+
+    merged
+}
+
+/// Marks each incident whose backups were moved again, or given new keys, by a later incident.
+fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) {
+    for record in records.iter_mut().filter(|record| record.is_active()) {
+        let Some(incident) = &record.incident else { continue };
+        let successors = merged[&incident.cluster.group_key()].iter().filter(|other| other.moved_on_from(incident));
+        let Some(latest) = successors.max_by_key(|successor| &successor.opened_at) else { continue };
+
+        let change = match latest.action {
+            Action::Rotate => "changed the keys".to_owned(),
+            Action::Failover | Action::Buffer | Action::Move => format!("moved the backups to `{}`", latest.to.target),
+        };
+        record.append_to_message(&format!("incident {} {change}", latest.id));
+        record.state = Standing::Superseded;
+        record.superseded_by = Some(latest.id.clone());
+    }
+}

@@ -1,0 +1,26 @@
+//! Finds incidents in Git. This module builds no kustomization and contacts no server.
+//!
+//! An incident has one overlay per cluster, in `<root>/recovery/<id>/`, whose `incident.yaml` records its stage. Each
+//! stage is proposed on a branch of its own and then merged into the base, the branch that the clusters deploy.
+//!
+//! - [`list_incidents`] returns all incidents, for `status`.
+//! - [`Proposal::find`] selects one stage of one incident, for `verify`.
+//! - [`IncidentStages`] has the proposed and merged stages of one incident, for `withdraw`.
+
+mod branches;
+mod files;
+mod history;
+mod list;
+mod proposal;
+mod query;
+mod record;
+mod search;
+mod stages;
+
+pub use branches::{Branches, branch_name, read_branches};
+pub(crate) use files::file_history_command;
+pub(crate) use list::{IncidentList, IncidentsByCluster, list_incidents};
+pub(crate) use proposal::Proposal;
+pub(crate) use query::ProposalQuery;
+pub(crate) use record::{IncidentRecord, ProposedBranch};
+pub(crate) use stages::IncidentStages;

@@ -1,0 +1,145 @@
+//! Selects one incident and one of its clusters. The user can leave out a name if there is only one candidate.
+//! Several candidates are an error: leeward does not guess.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::Branches;
+use crate::failure::{Failure, refused};
+use crate::git::{Base, Repository};
+use crate::model::config::Config;
+use crate::model::incident::{ClusterName, FoundIncident, Stage};
+use crate::model::name::{nearest, nearest_cluster};
+use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::RepositoryOptions;
+
+/// The shared end of the "no incident ..." messages.
+const IS_IN_GIT: &str = "is in the base or on a branch of leeward";
+
+/// The user's description of a proposal.
+#[derive(Debug, Clone)]
+pub(crate) struct ProposalQuery {
+    pub(crate) repository: RepositoryOptions,
+    pub(crate) incident: Option<String>,
+    /// `None` selects the merged stage, or else the latest proposed one.
+    pub(crate) stage: Option<Stage>,
+    pub(crate) cluster: Option<String>,
+    /// The flags that make a suggested command build kustomizations as this run does.
+    pub(crate) build_flags: Arguments,
+}
+
+impl ProposalQuery {
+    /// Starts a suggested command for the same repository and builder.
+    pub(crate) fn suggest(&self, subcommand: Subcommand) -> SuggestedCommand {
+        self.repository.apply_to(SuggestedCommand::leeward(subcommand)).append(&self.build_flags)
+    }
+
+    /// Returns the id of the named incident, or else of the only one that is open and not superseded.
+    pub(super) fn select_incident(
+        &self,
+        repository: &Repository,
+        base: &Base,
+        merged: &[FoundIncident],
+        branches: &Branches,
+    ) -> anyhow::Result<String> {
+        let successors = find_successors(merged);
+        let merged_ids = merged.iter().map(|overlay| overlay.incident.id.as_str());
+        let proposed_ids = branches.open.iter().map(|(_, incident)| incident.id.as_str());
+        let open_ids: BTreeSet<&str> =
+            merged_ids.chain(proposed_ids).filter(|id| !successors.contains_key(id)).collect();
+
+        let Some(id) = self.incident.as_deref() else { return Ok(self.only_open_incident(&open_ids, branches)?) };
+
+        if let Some(successor) = successors.get(id) {
+            let message = format!("incident `{id}` is superseded: `{successor}` moved the backups again");
+            return Err(refused(message).hint(Hint::flag("--incident", successor)).into());
+        }
+
+        // An incident that was removed can still be selected by name.
+        if open_ids.contains(id) || branches.taken.contains(id) || repository.newest_ours(&base.commit, id)?.is_some() {
+            return Ok(id.to_owned());
+        }
+
+        let failure = match nearest(id, open_ids.iter().copied()).or(open_ids.first().copied()) {
+            Some(similar) => refused(format!("no incident `{id}` {IS_IN_GIT}, only {}", list_names(&open_ids)))
+                .hint(Hint::flag("--incident", similar)),
+            None => refused(format!("no incident `{id}` {IS_IN_GIT}, as of the last fetch"))
+                .hint(self.suggest(Subcommand::Status)),
+        };
+        Err(failure.into())
+    }
+
+    fn only_open_incident(&self, open_ids: &BTreeSet<&str>, branches: &Branches) -> Result<String, Failure> {
+        if let Some(&first) = open_ids.first() {
+            if open_ids.len() == 1 {
+                return Ok(first.to_owned());
+            }
+
+            let message = format!("several incidents are open: {}", list_names(open_ids));
+            return Err(refused(message).hint(Hint::flag("--incident", first)));
+        }
+
+        let removed_ids = branches.merged_incident_ids();
+        if let Some(last) = removed_ids.last() {
+            let names = list_names(&removed_ids);
+            let message = format!("no incident {IS_IN_GIT}; these were merged and removed again: {names}");
+            return Err(refused(message).hint(Hint::flag("--incident", last)));
+        }
+
+        Err(refused(format!("no incident {IS_IN_GIT}, as of the last fetch")).hint(self.suggest(Subcommand::Status)))
+    }
+
+    /// Returns the full name of the only matching cluster. Prefers clusters that `leeward.yaml` does not assign to a
+    /// kubeconfig context other than `context`.
+    pub(super) fn select_cluster(
+        &self,
+        mut candidates: Vec<&ClusterName>,
+        config: &Config,
+        context: Option<&str>,
+    ) -> Result<String, Failure> {
+        let has_name = |cluster: &&ClusterName| self.cluster.as_deref().is_none_or(|name| cluster.is_named(name));
+        let is_preferred =
+            |cluster: &&ClusterName| has_name(cluster) && config.conflicting_context(&cluster.id(), context).is_none();
+        if candidates.iter().any(is_preferred) {
+            candidates.retain(is_preferred);
+        }
+
+        let by_name: BTreeMap<_, _> = candidates.into_iter().map(|cluster| (cluster.shown(), cluster)).collect();
+        let matching: Vec<&ClusterName> = by_name.values().copied().filter(has_name).collect();
+        let names: Vec<&str> = by_name.keys().map(String::as_str).collect();
+        let listed = list_names(&names);
+
+        let message = match (matching.as_slice(), &self.cluster) {
+            ([only], _) => return Ok(only.shown()),
+            ([], None) => {
+                let history = SuggestedCommand::git("log").switch("--").operand("*/recovery/*");
+                return Err(refused("the incident names no cluster").hint(history));
+            }
+            ([], Some(name)) => format!("no cluster `{}` in the incident, only {listed}", name.escape_debug()),
+            _ => format!("the incident has several clusters, but only one can be verified at a time: {listed}"),
+        };
+
+        let similar = nearest_cluster(self.cluster.as_deref().unwrap_or_default(), &names);
+        Err(refused(message).hint(Hint::flag("--cluster", ArgumentValue::known_or(similar, "NAME"))))
+    }
+}
+
+/// Maps the id of each incident that is superseded in all of its clusters to the id of the later incident.
+fn find_successors(merged: &[FoundIncident]) -> BTreeMap<&str, &str> {
+    let mut successors = BTreeMap::new();
+    let mut still_current = BTreeSet::new();
+
+    for FoundIncident { incident, .. } in merged {
+        if let Some(later) = merged.iter().find(|other| other.incident.moved_on_from(incident)) {
+            successors.insert(incident.id.as_str(), later.incident.id.as_str());
+        } else {
+            still_current.insert(incident.id.as_str());
+        }
+    }
+
+    successors.retain(|id, _| !still_current.contains(id));
+    successors
+}
+
+fn list_names(names: impl IntoIterator<Item = impl std::fmt::Display>) -> String {
+    names.into_iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ")
+}

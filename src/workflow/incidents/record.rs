@@ -1,0 +1,130 @@
+//! The state of one incident for one cluster. The search in Git creates the record, and `status` refines it with the
+//! results of builds and with pull requests.
+
+use jiff::{SignedDuration, Timestamp};
+
+use super::branch_name;
+use super::files::INCIDENT_FILE;
+use crate::git::Commit;
+use crate::model::incident::{Incident, Stage};
+use crate::model::path::RepoPath;
+use crate::report::Standing;
+
+pub(crate) struct IncidentRecord {
+    pub(crate) id: String,
+    /// The content of `incident.yaml`, or `None` if it is unreadable.
+    pub(crate) incident: Option<Incident>,
+    /// The folder of the overlay.
+    pub(crate) folder: RepoPath,
+    pub(crate) state: Standing,
+    /// Explains `state` to the user.
+    pub(crate) message: String,
+    pub(crate) proposed: Option<ProposedBranch>,
+    /// The id of a later incident that moved the backups again.
+    pub(crate) superseded_by: Option<String>,
+    /// The incident as it was before one or all of its stages were reverted.
+    pub(crate) before_revert: Option<Incident>,
+    /// When the incident was added to the base, if the history goes back that far.
+    pub(crate) merged_at: Option<Timestamp>,
+}
+
+impl IncidentRecord {
+    pub(super) fn new(incident: Incident, folder: RepoPath, state: Standing, message: String) -> Self {
+        Self {
+            id: incident.id.clone(),
+            before_revert: (state == Standing::TakenOut).then(|| incident.clone()),
+            incident: Some(incident),
+            folder,
+            state,
+            message,
+            proposed: None,
+            superseded_by: None,
+            merged_at: None,
+        }
+    }
+
+    /// Creates the record of an unreadable incident file. The id comes from its folder, `<root>/recovery/<id>`.
+    pub(super) fn unreadable(folder: &RepoPath, root: &RepoPath, message: String) -> Self {
+        let relative_path = folder.below(root).unwrap_or_default();
+
+        Self {
+            id: relative_path.split('/').nth(1).unwrap_or(relative_path).to_owned(),
+            incident: None,
+            folder: folder.clone(),
+            state: Standing::Unreadable,
+            message,
+            proposed: None,
+            superseded_by: None,
+            before_revert: None,
+            merged_at: None,
+        }
+    }
+
+    pub(crate) fn append_to_message(&mut self, detail: &str) {
+        self.message.push_str("; ");
+        self.message.push_str(detail);
+    }
+
+    /// Returns the name of the branch that proposed the current stage.
+    pub(crate) fn branch(&self) -> String {
+        let stage = self.incident.as_ref().map_or(Stage::Protect, |incident| incident.stage);
+        branch_name(&self.id, stage)
+    }
+
+    pub(crate) fn incident_file(&self) -> String {
+        format!("{}/{INCIDENT_FILE}", self.folder)
+    }
+
+    /// Returns the folder of the kustomization that the overlay belongs to.
+    pub(crate) fn root(&self) -> &str {
+        let (root, _) = self.folder.as_str().rsplit_once(&format!("recovery/{}", self.id)).unwrap_or_default();
+        root.trim_end_matches('/')
+    }
+
+    /// Returns whether the overlay is merged and, as far as is known, in effect.
+    pub(crate) fn is_active(&self) -> bool {
+        matches!(self.state, Standing::InBase | Standing::Edited)
+    }
+
+    /// Returns whether `folder` holds this overlay. The record of a branch only knows `recovery/<id>`, which can have
+    /// a subfolder for each cluster.
+    pub(super) fn has_overlay_in(&self, folder: &RepoPath) -> bool {
+        let Some(Incident { cluster, .. }) = &self.incident else { return false };
+        let namespace = if cluster.namespace.is_empty() { "-" } else { cluster.namespace.as_str() };
+        let names_cluster = folder.name() == cluster.name || folder.name() == format!("{namespace}.{}", cluster.name);
+
+        *folder == self.folder || (names_cluster && folder.parent() == self.folder)
+    }
+}
+
+/// An unmerged branch of an incident.
+#[derive(Debug, Clone)]
+pub(crate) struct ProposedBranch {
+    pub(crate) stage: Stage,
+    pub(crate) name: String,
+    /// The name to pass to Git. It starts with the remote if there is no local branch.
+    pub(crate) revision: String,
+    pub(crate) tip: Commit,
+    /// The age of `tip`, if it is old enough for the branch to count as abandoned.
+    pub(crate) stale_for: Option<SignedDuration>,
+    pub(crate) is_pull_request_closed: bool,
+}
+
+impl ProposedBranch {
+    pub(crate) fn is_abandoned(&self) -> bool {
+        self.stale_for.is_some() || self.is_pull_request_closed
+    }
+}
+
+/// Identifies the record of an incident and a cluster.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct RecordKey {
+    incident_id: String,
+    cluster: String,
+}
+
+impl RecordKey {
+    pub(super) fn new(incident: &Incident) -> Self {
+        Self { incident_id: incident.id.clone(), cluster: incident.cluster.shown() }
+    }
+}

@@ -1,0 +1,47 @@
+//! Summarizes which stages of one incident are proposed and which are merged, across all of its clusters.
+
+use anyhow::Context as _;
+
+use super::files::is_in_overlay_of;
+use super::{Branches, branch_name};
+use crate::discovery;
+use crate::git::{Base, Repository};
+use crate::model::incident::{Incident, Stage};
+
+pub(crate) struct IncidentStages {
+    /// The stages that have an unmerged branch, in chronological order.
+    pub(crate) proposed: Vec<Stage>,
+    /// The incident file of the base that has the latest stage.
+    pub(crate) latest_merged: Option<Incident>,
+    /// The name of the storage that failed, if the incident is an outage.
+    pub(crate) failed_storage: Option<String>,
+}
+
+impl IncidentStages {
+    /// # Errors
+    /// Fails if the base has an unreadable file of this incident.
+    pub(crate) fn read(repository: &Repository, base: &Base, branches: &Branches, id: &str) -> anyhow::Result<Self> {
+        let tree = repository.tree(&base.commit)?;
+        let mut merged = Vec::new();
+        for file in discovery::incidents(&tree, &tree.walk()?)? {
+            if is_in_overlay_of(file.path.as_str(), id) {
+                merged.push(file.read().with_context(|| format!("failed to read `{}`", file.path))?);
+            }
+        }
+
+        let on_branches = branches.open.iter().map(|(_, incident)| incident);
+        let outage = merged.iter().chain(on_branches).find(|incident| incident.id == id && incident.action.is_outage());
+        let has_open_branch = |stage: &Stage| branches.tips.contains_key(&branch_name(id, *stage));
+
+        Ok(Self {
+            proposed: Stage::ALL.into_iter().filter(has_open_branch).collect(),
+            failed_storage: outage.and_then(|incident| incident.old_homes().into_iter().next()),
+            latest_merged: merged.into_iter().max_by_key(|incident| incident.stage.position()),
+        })
+    }
+
+    /// Returns whether `stage` or a later one is merged.
+    pub(crate) fn is_merged(&self, stage: Stage) -> bool {
+        self.latest_merged.as_ref().is_some_and(|incident| incident.stage.has_reached(stage))
+    }
+}

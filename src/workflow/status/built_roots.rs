@@ -1,0 +1,163 @@
+//! Builds roots (the kustomizations that are deployed) from the base branch, to get the effective settings of their
+//! clusters. A build error is stored with its root, so that `status` can still show the incidents.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use super::StatusRequest;
+use crate::builder::Builder;
+use crate::discovery::{self, Root};
+use crate::failure::{Failure, refused};
+use crate::git::{Base, Repository, Tree};
+use crate::kustomize::files::Entry;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::incident::Incident;
+use crate::model::path::RepoPath;
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::errors::causes;
+use crate::workflow::incidents::IncidentRecord;
+use crate::workflow::roots::clusters_of;
+
+#[derive(Default)]
+pub(super) struct BuiltRoots {
+    /// The clusters of each root that builds.
+    pub(super) clusters: BTreeMap<String, Vec<Cluster>>,
+    /// The error message of each root that does not.
+    pub(super) errors: BTreeMap<String, String>,
+    pub(super) builder_notes: Vec<String>,
+    /// The number of roots that have a cluster with this namespace and name.
+    root_counts: BTreeMap<(String, String), usize>,
+}
+
+impl BuiltRoots {
+    pub(super) fn build_for_incidents(
+        repository: &Repository,
+        base: &Base,
+        records: &[IncidentRecord],
+        request: &StatusRequest,
+    ) -> Self {
+        let incidents = records.iter().filter_map(|record| record.incident.as_ref());
+        Self::build(repository, base, incidents.map(|incident| incident.cluster.root.clone()).collect(), request)
+    }
+
+    /// Builds every root that can contain a cluster.
+    pub(super) fn build_all(repository: &Repository, base: &Base, request: &StatusRequest) -> anyhow::Result<Self> {
+        let roots = BaseRoots::discover(repository, base)?.roots;
+        Ok(Self::build(repository, base, roots.iter().map(|root| root.path.as_str().to_owned()).collect(), request))
+    }
+
+    fn build(repository: &Repository, base: &Base, paths: BTreeSet<String>, request: &StatusRequest) -> Self {
+        let mut built = Self::default();
+        if paths.is_empty() {
+            return built;
+        }
+
+        let builder = request.build.create_builder();
+        let discovered = BaseRoots::discover(repository, base);
+        for path in paths {
+            match &discovered {
+                Ok(roots) => match roots.build_clusters(&path, request.restrictor, &builder) {
+                    Ok(clusters) => built.add_clusters(path, clusters),
+                    Err(error) => built.add_error(path, &error),
+                },
+                Err(error) => built.add_error(path, error),
+            }
+        }
+
+        built.builder_notes = builder.notes();
+        built
+    }
+
+    fn add_clusters(&mut self, root: String, clusters: Vec<Cluster>) {
+        let names: BTreeSet<_> = clusters.iter().map(|cluster| namespace_and_name(&cluster.id)).collect();
+        for name in names {
+            *self.root_counts.entry(name).or_default() += 1;
+        }
+
+        self.clusters.insert(root, clusters);
+    }
+
+    fn add_error(&mut self, root: String, error: &anyhow::Error) {
+        self.errors.insert(root, causes(error).join(": "));
+    }
+
+    /// Returns a failure for each root that does not build, with the command that reproduces it.
+    pub(super) fn failures(&self, repository_path: &Path, base: &Base) -> Vec<Failure> {
+        let mut command = SuggestedCommand::leeward(Subcommand::Build);
+        // Without these flags, `build` looks for the folder in the working directory.
+        if repository_path != Path::new(".") {
+            command = command.in_repository(repository_path, Some(&base.name));
+        }
+
+        let mut failures = Vec::new();
+        for (root, error) in &self.errors {
+            let message = format!("`{root}` does not build, so leeward cannot tell what is in effect there: {error}");
+            failures.push(refused(message).hint(command.clone().operand(root)));
+        }
+
+        failures
+    }
+
+    pub(super) fn cluster(&self, incident: &Incident) -> Option<&Cluster> {
+        let clusters = self.clusters.get(&incident.cluster.root)?;
+        clusters.iter().find(|cluster| incident.cluster.names(&cluster.id))
+    }
+
+    /// Returns the id of an incident's cluster as the base builds it, or else as the incident recorded it.
+    pub(super) fn cluster_id(&self, incident: &Incident) -> ClusterId {
+        self.cluster(incident).map_or_else(|| incident.cluster.id(), |cluster| cluster.id.clone())
+    }
+
+    /// Returns the short name of an incident's cluster, or its full name if another root uses the same short name.
+    pub(super) fn cluster_display_name(&self, incident: &Incident) -> String {
+        let id = self.cluster_id(incident);
+        let count = self.root_counts.get(&namespace_and_name(&id)).copied().unwrap_or(0);
+        let is_ambiguous = if self.cluster(incident).is_some() { count > 1 } else { count > 0 };
+
+        if is_ambiguous { id.to_string() } else { id.short() }
+    }
+}
+
+fn namespace_and_name(id: &ClusterId) -> (String, String) {
+    (id.namespace.clone().unwrap_or_default(), id.name.clone())
+}
+
+/// The files and roots of the base, discovered once for all builds.
+struct BaseRoots<'a> {
+    tree: Tree<'a>,
+    paths: Vec<(String, Entry)>,
+    remotes: Vec<String>,
+    /// Sorted by path.
+    roots: Vec<Root>,
+}
+
+impl<'a> BaseRoots<'a> {
+    fn discover(repository: &'a Repository, base: &Base) -> anyhow::Result<Self> {
+        let tree = repository.tree(&base.commit)?;
+        let paths = tree.walk()?;
+        let remotes = tree.remote_addresses()?;
+        let roots = discovery::survey(&tree, &paths, &remotes)?.roots;
+        Ok(Self { tree, paths, remotes, roots })
+    }
+
+    /// Builds one root. It has no clusters if its folder was deleted.
+    fn build_clusters(
+        &self,
+        path: &str,
+        restrictor: Option<Restrictor>,
+        builder: &Builder,
+    ) -> anyhow::Result<Vec<Cluster>> {
+        let path = RepoPath::parse(path)?;
+        if discovery::resolve(&self.tree, &path)?.is_none() {
+            return Ok(Vec::new());
+        }
+
+        let mut root = match self.roots.binary_search_by(|root| root.path.cmp(&path)) {
+            Ok(index) => self.roots[index].clone(),
+            Err(_) => discovery::named_root(&self.tree, &self.paths, &self.remotes, &path)?,
+        };
+        root.restrictor = restrictor.unwrap_or(root.restrictor);
+        clusters_of(&self.tree, &root, builder)
+    }
+}

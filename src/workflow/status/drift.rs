@@ -1,0 +1,58 @@
+//! Warnings about schedules and clusters that were added to the base during an incident.
+
+use super::built_roots::BuiltRoots;
+use crate::model::backup::Storage;
+use crate::model::cluster::Cluster;
+use crate::model::finding::Finding;
+use crate::model::incident::Incident;
+use crate::plan::check_added_schedules;
+use crate::report::Standing;
+use crate::workflow::RepositoryOptions;
+use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
+
+/// Returns the warnings for `records`. `merged` has all incidents of the base, including filtered ones.
+pub(super) fn check_additions(
+    records: &[IncidentRecord],
+    merged: &IncidentsByCluster,
+    roots: &BuiltRoots,
+    repository: &RepositoryOptions,
+) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let records = records.iter().filter(|record| record.is_active() || record.state == Standing::Superseded);
+
+    for incident in records.filter_map(|record| record.incident.as_ref()) {
+        let Some(cluster) = roots.cluster(incident) else { continue };
+        let mut history = merged.get(&incident.cluster.group_key()).cloned().unwrap_or_default();
+        history.retain(|other| other.cluster.names(&cluster.id));
+
+        for mut finding in check_added_schedules(incident, &cluster.backup, &history) {
+            finding.hint = finding.hint.map(|hint| repository.apply_to_hint(hint));
+            findings.push(finding);
+        }
+        findings.extend(check_shared_location(incident, cluster, roots));
+    }
+    findings
+}
+
+/// Warns if a cluster of the same name and root writes to a new storage of the incident.
+fn check_shared_location(incident: &Incident, cluster: &Cluster, roots: &BuiltRoots) -> Option<Finding> {
+    if !incident.has_moved() {
+        return None;
+    }
+
+    let clusters = roots.clusters.get(&incident.cluster.root)?;
+    let mut with_same_name = clusters.iter().filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
+    let conflicting = with_same_name.find(|other| {
+        incident.to.storages.iter().chain([&incident.to.binlogs]).any(|name| {
+            let location = |cluster: &Cluster| cluster.backup.storages.get(name).and_then(Storage::place);
+            other.backup.uses(name) && location(other).is_some() && location(other) == location(cluster)
+        })
+    })?;
+
+    let message = format!(
+        "`{}` and `{}` write to the same folder of `{}` and can overwrite each other",
+        cluster.id, conflicting.id, incident.to.target
+    );
+    let hint = format!("narrow the `target` of the patch of incident `{}` so that it selects one cluster", incident.id);
+    Some(Finding::warn("place-shared", message).hint(hint))
+}

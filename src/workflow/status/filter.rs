@@ -1,0 +1,116 @@
+//! Limits the status report to the requested incident and clusters.
+//! An unknown name is an error, because a typo must not look like "no incident is open".
+
+use std::collections::BTreeSet;
+
+use super::StatusRequest;
+use super::built_roots::BuiltRoots;
+use crate::failure::{Failure, refused};
+use crate::git::{Base, Repository};
+use crate::model::name::{nearest, nearest_cluster};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::incidents::IncidentRecord;
+
+pub(super) struct FilterOutcome {
+    pub(super) hidden_incidents: usize,
+    /// Set if a requested cluster was not found, but could be in a root that does not build.
+    pub(super) failure: Option<Failure>,
+}
+
+/// Removes the records that the request does not ask for.
+pub(super) fn retain_requested(
+    records: &mut Vec<IncidentRecord>,
+    repository: &Repository,
+    base: &Base,
+    request: &StatusRequest,
+) -> anyhow::Result<FilterOutcome> {
+    let total = incident_ids(records).len();
+    let mut names_without_incident = request.clusters.clone();
+    names_without_incident.retain(|name| !has_incident(records, name));
+
+    if let Some(id) = &request.incident {
+        ensure_incident_exists(records, id)?;
+        records.retain(|record| record.id == *id);
+    }
+
+    let mut failure = None;
+    if !request.clusters.is_empty() {
+        // Building every root is slow, so it is done only if the incident files cannot resolve the names.
+        let needs_roots = !names_without_incident.is_empty() || records.iter().any(|record| record.incident.is_none());
+        let roots = if needs_roots { BuiltRoots::build_all(repository, base, request)? } else { BuiltRoots::default() };
+
+        let exists = |name: &str| roots.clusters.values().flatten().any(|cluster| cluster.id.is_named(name));
+        if let Some(name) = names_without_incident.iter().find(|name| !exists(name)) {
+            let error = unknown_cluster_error(name, &roots, records);
+            if roots.errors.is_empty() {
+                return Err(error.into());
+            }
+            failure = Some(error);
+        }
+
+        records.retain(|record| request.clusters.iter().any(|name| may_belong_to(record, name, &roots)));
+    }
+
+    Ok(FilterOutcome { hidden_incidents: total - incident_ids(records).len(), failure })
+}
+
+fn has_incident(records: &[IncidentRecord], cluster_name: &str) -> bool {
+    records.iter().filter_map(|record| record.incident.as_ref()).any(|incident| incident.cluster.is_named(cluster_name))
+}
+
+/// Returns whether a record can be about this cluster. An unreadable file can be about any cluster of its root.
+fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots) -> bool {
+    if let Some(incident) = &record.incident {
+        return incident.cluster.is_named(cluster_name);
+    }
+
+    // A full cluster name starts with `<root>:`.
+    if let Some((requested_root, _)) = cluster_name.split_once(':') {
+        let root = if record.root().is_empty() { "." } else { record.root() };
+        return requested_root.trim_end_matches('/') == root;
+    }
+
+    match roots.clusters.get(record.root()) {
+        Some(clusters) => clusters.iter().any(|cluster| cluster.id.is_named(cluster_name)),
+        // The root was not built, so it can have any cluster.
+        None => true,
+    }
+}
+
+fn unknown_cluster_error(name: &str, roots: &BuiltRoots, records: &[IncidentRecord]) -> Failure {
+    let message = format!("no cluster `{}` in the base or in an incident", name.escape_debug());
+    if let Some((root, error)) = roots.errors.first_key_value() {
+        return refused(format!("{message}, but `{root}` does not build: {error}"))
+            .hint(SuggestedCommand::leeward(Subcommand::Build).operand(root));
+    }
+
+    let mut known: BTreeSet<String> = roots.clusters.values().flatten().map(|cluster| cluster.id.to_string()).collect();
+    known.extend(records.iter().filter_map(|record| record.incident.as_ref()).map(|incident| incident.cluster.shown()));
+    let known: Vec<&str> = known.iter().map(String::as_str).collect();
+
+    match nearest_cluster(name, &known) {
+        Some(similar) => {
+            refused(format!("{message} (known: `{}`)", known.join("`, `"))).hint(Hint::flag("--cluster", similar))
+        }
+        None => refused(message).hint(Hint::flag("--base", placeholder("REV"))),
+    }
+}
+
+fn ensure_incident_exists(records: &[IncidentRecord], id: &str) -> Result<(), Failure> {
+    let known: Vec<&str> = incident_ids(records).into_iter().collect();
+    if known.contains(&id) {
+        return Ok(());
+    }
+
+    let message = format!("no incident `{}` in the base or on a branch of leeward", id.escape_debug());
+    Err(match nearest(id, known.iter().copied()).or(known.first().copied()) {
+        Some(similar) => {
+            refused(format!("{message} (known: `{}`)", known.join("`, `"))).hint(Hint::flag("--incident", similar))
+        }
+        None => refused(message).hint("leave out --incident"),
+    })
+}
+
+fn incident_ids(records: &[IncidentRecord]) -> BTreeSet<&str> {
+    records.iter().map(|record| record.id.as_str()).collect()
+}

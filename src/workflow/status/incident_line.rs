@@ -1,0 +1,179 @@
+//! Combines the data from Git, the builds, the forge and the cluster into one entry of the status report.
+
+use std::collections::BTreeSet;
+
+use jiff::Timestamp;
+
+use super::StatusRequest;
+use super::built_roots::BuiltRoots;
+use super::live::LiveClusters;
+use super::next::CommandContext;
+use super::pull_requests::PullRequests;
+use crate::diagnose::clock::{self, ClockFacts, Replaced};
+use crate::git::{Base, Repository};
+use crate::lifecycle::{IncidentState, has_resume_stage};
+use crate::model::backup::{Backup, Schedule};
+use crate::model::binlog::BinlogExpiry;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::redact;
+use crate::report::{ClockReport, IncidentLine, LiveLine, ProposedLine};
+use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster, ProposedBranch};
+use crate::workflow::recovery::bounds;
+
+/// Everything that `status` has read.
+pub(super) struct StatusSources<'a> {
+    pub(super) request: &'a StatusRequest,
+    pub(super) now: Timestamp,
+    pub(super) repository: Repository,
+    pub(super) base: Base,
+    pub(super) multi_cluster_ids: BTreeSet<String>,
+    /// All incidents of the base, including those that the request filters out.
+    pub(super) merged: IncidentsByCluster,
+    pub(super) roots: BuiltRoots,
+    pub(super) pull_requests: PullRequests,
+    pub(super) live: LiveClusters,
+}
+
+impl StatusSources<'_> {
+    pub(super) fn incident_line(&self, record: &IncidentRecord) -> anyhow::Result<IncidentLine> {
+        let incident = record.incident.as_ref();
+        let cluster = incident.map(|incident| self.roots.cluster_display_name(incident));
+        let opened_at = incident.and_then(|incident| incident.opened_at.parse::<Timestamp>().ok());
+
+        let commands = CommandContext {
+            repository: &self.request.repository,
+            access_flags: incident.map(|incident| self.live.access_flags(incident, &self.roots)).unwrap_or_default(),
+            cluster: if self.multi_cluster_ids.contains(&record.id) { cluster.as_deref() } else { None },
+        };
+        let live = self.live_line(record, &commands)?;
+        let confirmed_backup = live.as_ref().and_then(|live| live.confirmed_backup.as_deref());
+        let state = incident.map(|incident| self.lifecycle_state(incident));
+        let next = commands.suggest_next(record, state, confirmed_backup);
+
+        Ok(IncidentLine {
+            incident: record.id.clone(),
+            cluster,
+            action: incident.map(|incident| incident.action),
+            standing: record.state,
+            fact: redact::text(&record.message),
+            stage: incident.map(|incident| incident.stage),
+            stages: if incident.is_some_and(has_resume_stage) { 2 } else { 1 },
+            cause: redact::text(&incident.map(describe_cause).unwrap_or_default()),
+            opened_at: incident.map(|incident| incident.opened_at.clone()),
+            age_seconds: opened_at.map(|opened_at| self.now.duration_since(opened_at).as_secs().max(0)),
+            from: incident.map(|incident| incident.from.storages.clone()).unwrap_or_default(),
+            endpoint: incident.map(|incident| incident.from.endpoint.clone()).unwrap_or_default(),
+            to: incident.map(|incident| incident.to.target.clone()).unwrap_or_default(),
+            proposed: record.proposed.as_ref().map(|branch| self.proposed_line(branch)).transpose()?,
+            pull_request: self.pull_requests.report_line(&record.branch()),
+            superseded_by: record.superseded_by.clone(),
+            clock: self.risk_clock(record),
+            next: next.map(Into::into),
+            live,
+        })
+    }
+
+    fn lifecycle_state(&self, incident: &Incident) -> IncidentState {
+        let is_pitr_enabled = self.roots.cluster(incident).is_none_or(|cluster| cluster.backup.pitr.enabled);
+        IncidentState::new(incident, is_pitr_enabled)
+    }
+
+    fn live_line(&self, record: &IncidentRecord, commands: &CommandContext<'_>) -> anyhow::Result<Option<LiveLine>> {
+        let Some(incident) = &record.incident else { return Ok(None) };
+        if self.request.access.is_none() {
+            return Ok(None);
+        }
+
+        let limits = bounds(&self.repository, &self.base.commit, (&record.folder, incident))?;
+        let Some(mut line) = self.live.report_line(incident, &self.roots, &limits) else { return Ok(None) };
+        if !line.old_backups.is_empty() {
+            let cluster = self.roots.cluster_display_name(incident);
+            line.old_backups_shown_by = Some(commands.list_backups(&cluster).to_string());
+        }
+
+        Ok(Some(line))
+    }
+
+    fn proposed_line(&self, branch: &ProposedBranch) -> anyhow::Result<ProposedLine> {
+        let pull_request = self.pull_requests.report_line(&branch.name);
+
+        Ok(ProposedLine {
+            stage: branch.stage,
+            branch: branch.name.clone(),
+            is_abandoned: branch.is_abandoned(),
+            commit: branch.tip.id.clone(),
+            at: self.repository.made_at(&branch.tip)?.to_string(),
+            compare_url: if pull_request.is_none() { self.pull_requests.compare_url(&branch.name) } else { None },
+            pull_request,
+        })
+    }
+
+    /// Computes the time left until backups or binlogs are lost. Live settings take precedence over those in Git.
+    /// Returns `None` if the base does not have the cluster.
+    fn risk_clock(&self, record: &IncidentRecord) -> Option<ClockReport> {
+        let incident = record.incident.as_ref()?;
+        let cluster = self.roots.cluster(incident)?;
+        let (live_cluster, live_backups) = self.live.clock_inputs(cluster, record).unzip();
+
+        let spec = live_cluster.and_then(|live| live.backup().ok()).unwrap_or_else(|| cluster.backup.clone());
+        let configured_expiry = live_cluster.map_or(cluster.binlog_expiry, |live| BinlogExpiry::read(&live.value));
+        let binlog_expiry = self.request.binlog_expiry.unwrap_or(configured_expiry);
+        let original_storage_works = incident.action == Action::Move || incident.stage == Stage::Failback;
+
+        let inputs = ClockFacts {
+            failed: if original_storage_works { &[] } else { &incident.from.storages },
+            bucket: self.request.bucket_rules,
+            replaced: record.merged_at.map(|time| self.replaced_schedules(incident, &spec, time)).unwrap_or_default(),
+            is_paused: cluster.is_paused,
+            live: live_backups,
+            ..ClockFacts::of_git(self.now, &spec, binlog_expiry)
+        };
+        Some(ClockReport::of(&clock::read(&inputs), &self.roots.cluster_display_name(incident)))
+    }
+
+    /// Returns the schedules that the incident replaced when it was merged.
+    fn replaced_schedules(&self, incident: &Incident, spec: &Backup, merged_at: Timestamp) -> Vec<Replaced> {
+        if incident.action == Action::Rotate {
+            return Vec::new();
+        }
+
+        let mut replaced = Vec::new();
+        for moved in &incident.schedules {
+            let Some(current) = spec.schedule(&moved.now) else { continue };
+            let name = self.earlier_rename(incident, &moved.was).unwrap_or(&moved.was);
+
+            if spec.schedule(name).is_none() {
+                let previous =
+                    Schedule { name: name.to_owned(), storage: moved.storage_was.clone(), ..current.clone() };
+                replaced.push(Replaced { was: previous, by: moved.now.clone(), until: merged_at });
+            }
+        }
+
+        replaced
+    }
+
+    /// Returns the name that the cluster's previous incident gave to a schedule.
+    fn earlier_rename(&self, incident: &Incident, schedule: &str) -> Option<&str> {
+        let previous = self
+            .merged
+            .get(&incident.cluster.group_key())?
+            .iter()
+            .filter(|other| other.cluster.is_same_cluster(&incident.cluster) && other.opened_at < incident.opened_at)
+            .max_by_key(|other| &other.opened_at)?;
+
+        previous.schedules.iter().find(|moved| moved.was == schedule).map(|moved| moved.now.as_str())
+    }
+}
+
+fn describe_cause(incident: &Incident) -> String {
+    let name = incident.cause.name.as_str();
+    let reason = incident.cause.reason.as_str();
+
+    if reason.contains(name) {
+        reason.to_owned()
+    } else if reason.is_empty() {
+        name.to_owned()
+    } else {
+        format!("{name}: {reason}")
+    }
+}

@@ -1,0 +1,67 @@
+//! Warns about access keys that expire soon. `propose --key-expires` records the date as an annotation of the storage.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+
+use crate::discovery;
+use crate::git::{Base, Repository};
+use crate::model::finding::Finding;
+use crate::model::incident::EXPIRY_ANNOTATION;
+use crate::report::few;
+use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::declared_clusters::Known;
+
+pub(super) const FINDING_ID: &str = "key-expires";
+
+/// The warning starts this many days before a key expires.
+const NOTICE_DAYS: i32 = 30;
+
+/// Returns a warning for each key in use that has expired or expires soon.
+pub(super) fn find_expiring_keys(
+    repository: &Repository,
+    base: &Base,
+    options: &RepositoryOptions,
+    now: Timestamp,
+) -> anyhow::Result<Vec<Finding>> {
+    // A text search avoids building all clusters. It omits the prefix, because a JSON patch writes the slash as `~1`.
+    let tree = repository.tree(&base.commit)?;
+    let (_, annotation_name) = EXPIRY_ANNOTATION.split_once('/').unwrap_or_default();
+    if !discovery::mentions(&tree, &tree.walk()?, annotation_name)? {
+        return Ok(Vec::new());
+    }
+
+    let declared = Known::read(&options.path, options.base.as_deref())?;
+    let mut clusters_by_key: BTreeMap<(Date, &str), Vec<String>> = BTreeMap::new();
+    for cluster in &declared.clusters {
+        for storage in cluster.backup.storages.values().filter(|storage| cluster.backup.uses(&storage.name)) {
+            if let Some(annotation) = storage.value["annotations"][EXPIRY_ANNOTATION].as_str()
+                && let Ok(expiry) = annotation.parse()
+            {
+                clusters_by_key.entry((expiry, &storage.name)).or_default().push(declared.shown(&cluster.id));
+            }
+        }
+    }
+
+    let today = now.to_zoned(TimeZone::UTC).date();
+    let mut findings = Vec::new();
+    for ((expiry, storage), clusters) in clusters_by_key {
+        let ends = match (expiry - today).get_days() {
+            ..0 => format!("ended on {expiry}"),
+            0 => "ends today".to_owned(),
+            days @ 1..=NOTICE_DAYS => format!("ends on {expiry}, in {days} days"),
+            _ => continue,
+        };
+
+        let message = format!("the key of `{storage}` {ends}: {}", few(&clusters));
+        let replace_key = SuggestedCommand::leeward(Subcommand::Key)
+            .flag("--storage", storage)
+            .flag("--credentials", placeholder("FILE"));
+        findings.push(Finding::warn(FINDING_ID, message).hint(replace_key));
+    }
+
+    Ok(findings)
+}

@@ -1,0 +1,58 @@
+//! Warns about manifests that are missing from a kustomization that leeward created, in the base or in a proposal.
+//!
+//! leeward adds a `kustomization.yaml` to a folder of plain manifests so that it can include an overlay. From then on,
+//! a new manifest in that folder is deployed only if it is listed there.
+
+use std::collections::BTreeMap;
+
+use crate::discovery::{CreatedKustomization, SurveyedTree};
+use crate::git::{Base, Repository};
+use crate::kustomize::files::Files as _;
+use crate::model::finding::Finding;
+use crate::model::path::RepoPath;
+use crate::workflow::incidents::IncidentRecord;
+
+/// Returns a warning for each incomplete kustomization. Its incident may have ended long ago.
+///
+/// # Errors
+/// Fails if Git cannot be read.
+pub(super) fn find_incomplete(
+    repository: &Repository,
+    base: &Base,
+    records: &[IncidentRecord],
+) -> anyhow::Result<Vec<Finding>> {
+    let tree = repository.tree(&base.commit)?;
+    let paths = tree.walk()?;
+    let merged = CreatedKustomization::find_all(&tree, &paths)?;
+
+    let mut proposed = BTreeMap::new();
+    for record in records.iter().filter(|record| !record.is_active()) {
+        if let Some(proposal) = &record.proposed
+            && let Some(incident) = &record.incident
+            && let Ok(folder) = RepoPath::parse(&incident.cluster.root)
+            && let Ok(None) = tree.entry(folder.join("kustomization.yaml")?.as_str())
+            && let Some(created) = CreatedKustomization::read(&repository.tree(&proposal.tip)?, &folder)?
+        {
+            proposed.insert((&proposal.name, folder), created);
+        }
+    }
+    if merged.is_empty() && proposed.is_empty() {
+        return Ok(Vec::new());
+    }
+
+    let discovered = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+    let mut findings = Vec::new();
+    for created in merged {
+        findings.extend(created.check_complete(&discovered)?);
+    }
+
+    for ((branch, _), created) in proposed {
+        for finding in created.check_complete(&discovered)?.into_iter().chain(created.check_entries_exist(&tree)?) {
+            let message = format!("update `{branch}` before you merge it: {}", finding.fact);
+            // A target that was given by flags is not stored, so the command cannot be printed.
+            findings
+                .push(Finding { fact: message, ..finding }.hint("repeat the `propose` command that wrote the branch"));
+        }
+    }
+    Ok(findings)
+}

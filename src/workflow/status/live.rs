@@ -1,0 +1,169 @@
+//! Reads the live `PerconaXtraDBCluster` and the Backup objects of each incident. Read errors are kept per cluster.
+//! A cluster on another API server is not an error, because one repository can deploy to many.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use jiff::Timestamp;
+
+use super::StatusRequest;
+use super::built_roots::BuiltRoots;
+use crate::diagnose::clock::Live;
+use crate::failure::Failure;
+use crate::fleet::Fleet;
+use crate::git::Tree;
+use crate::kubernetes::Access;
+use crate::model::backup::Backup;
+use crate::model::cluster::{Cluster, ClusterId};
+use crate::model::finding::Finding;
+use crate::model::incident::Incident;
+use crate::model::observed::{BackupObject, ClusterState};
+use crate::report::{LiveBackup, LiveLine};
+use crate::suggestion::{Arguments, placeholder};
+use crate::verify::{self, Proof};
+use crate::workflow::incidents::IncidentRecord;
+use crate::workflow::recovery::{Bounds, config_or_warning, load_fleet};
+use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
+
+const MAX_LISTED_BACKUPS: usize = 3;
+
+#[derive(Default)]
+pub(super) struct LiveClusters {
+    /// A description of the API servers that were contacted.
+    pub(super) servers: Option<String>,
+    /// Set if `leeward.yaml` is invalid.
+    pub(super) config_warning: Option<Finding>,
+    access: Access,
+    fleet: Fleet,
+    clusters: BTreeMap<ClusterId, Observation>,
+}
+
+impl LiveClusters {
+    /// Reads the clusters, if the request names an API server.
+    ///
+    /// # Errors
+    /// Fails if the kubeconfig is unusable.
+    pub(super) fn read(
+        tree: &Tree<'_>,
+        records: &[IncidentRecord],
+        roots: &BuiltRoots,
+        request: &StatusRequest,
+    ) -> anyhow::Result<Self> {
+        let Some(access) = request.access.clone() else { return Ok(Self::default()) };
+
+        let (config, config_warning) = config_or_warning(tree);
+        let fleet = load_fleet(tree, &request.build.create_builder(), config)?;
+
+        let incidents = records.iter().filter_map(|record| record.incident.as_ref());
+        let ids: BTreeSet<ClusterId> = incidents.map(|incident| roots.cluster_id(incident)).collect();
+        let Observations { servers, clusters } = observe(&fleet, &ids, &access)?;
+
+        Ok(Self { servers: Some(servers.join(", ")), config_warning, access, fleet, clusters })
+    }
+
+    /// Returns the first read error that should fail the command.
+    pub(super) fn failure(&self) -> Option<Failure> {
+        let failure = &self.clusters.values().flat_map(read_errors).find(|error| error.is_fatal)?.failure;
+        Some(Failure { fact: format!("failed to read the cluster: {}", failure.fact), ..failure.clone() })
+    }
+
+    /// Returns `--context` and `--kubeconfig` for a suggested command about an incident's cluster. A context from
+    /// `leeward.yaml` replaces the given one, and a context that led to another site becomes a placeholder.
+    pub(super) fn access_flags(&self, incident: &Incident, roots: &BuiltRoots) -> Arguments {
+        let id = roots.cluster_id(incident);
+        let is_other_site = self.clusters.get(&id).into_iter().flat_map(read_errors).any(|error| error.is_other_site);
+        let context = self.access.context.as_deref().map(|given| {
+            if is_other_site { placeholder("NAME") } else { self.fleet.config().context(&id).unwrap_or(given).into() }
+        });
+
+        Arguments::new()
+            .optional_flag("--context", context)
+            .optional_flag("--kubeconfig", self.access.kubeconfig.as_deref().map(Path::display))
+    }
+
+    pub(super) fn report_line(&self, incident: &Incident, roots: &BuiltRoots, bounds: &Bounds) -> Option<LiveLine> {
+        let observation = self.clusters.get(&roots.cluster_id(incident))?;
+        let declared = roots.cluster(incident);
+        let live = observation.state.as_ref().ok();
+        let live_spec = live.and_then(|live| live.backup().ok());
+
+        let mut backups: Vec<&BackupObject> = observation.backups.iter().flatten().collect();
+        backups.sort_by_key(|backup| Reverse((backup.meta.created, &backup.meta.name)));
+
+        let is_unused = |storage: &str| live_spec.as_ref().is_some_and(|spec| !spec.uses(storage));
+        let old_backups = backups
+            .iter()
+            .filter(|backup| incident.from.storages.contains(&backup.storage) && is_unused(&backup.storage));
+
+        let has_change = |spec: &Backup| verify::missing(incident, spec).is_none();
+        let is_ahead_of_git =
+            live_spec.as_ref().is_some_and(has_change) && declared.is_some_and(|cluster| !has_change(&cluster.backup));
+
+        let mut errors: Vec<String> = read_errors(observation).map(|error| error.failure.fact.clone()).collect();
+        errors.dedup();
+
+        Some(LiveLine {
+            old_backups: old_backups.map(|backup| backup.meta.name.clone()).collect(),
+            old_backups_shown_by: None,
+            state: live.map(|live| if live.state.is_empty() { "unknown".to_owned() } else { live.state.clone() }),
+            is_ahead: is_ahead_of_git,
+            is_observed: live.is_some_and(ClusterState::is_observed),
+            confirmed_backup: declared.and_then(|cluster| find_confirming_backup(&backups, incident, cluster, bounds)),
+            backups: backups.iter().copied().take(MAX_LISTED_BACKUPS).map(backup_line).collect(),
+            trouble: errors,
+        })
+    }
+
+    /// Returns the live inputs of the risk clock, if both the cluster and its Backups could be read.
+    pub(super) fn clock_inputs<'a>(
+        &'a self,
+        cluster: &'a Cluster,
+        record: &IncidentRecord,
+    ) -> Option<(&'a ClusterState, Live<'a>)> {
+        let observation = self.clusters.get(&cluster.id)?;
+        let backups = observation.backups.as_ref().ok()?;
+        let state = observation.state.as_ref().ok()?;
+        let incident = record.incident.as_ref()?;
+
+        // New schedules start to run with the merge. The opening time is only a fallback.
+        let started_at = record.merged_at.or_else(|| incident.opened_at.parse::<Timestamp>().ok());
+        let renamed = incident.schedules.iter().filter(|moved| moved.now != moved.was);
+        let start_times = renamed.filter_map(|moved| Some((moved.now.clone(), started_at?))).collect();
+
+        Some((state, Live { cluster: &cluster.id.name, backups, begun: start_times, is_paused: state.is_paused }))
+    }
+}
+
+fn read_errors(observation: &Observation) -> impl Iterator<Item = &Unobserved> {
+    observation.state.as_ref().err().into_iter().chain(observation.backups.as_ref().err())
+}
+
+/// Returns the name of the first Backup that proves that the new storage works.
+fn find_confirming_backup(
+    backups: &[&BackupObject],
+    incident: &Incident,
+    cluster: &Cluster,
+    bounds: &Bounds,
+) -> Option<String> {
+    let storages = incident.homes();
+    let criteria = Proof {
+        incident: &incident.id,
+        cluster: &incident.cluster.name,
+        storages: &storages,
+        since: bounds.since,
+        change: &bounds.change,
+        home: &cluster.backup,
+    };
+
+    backups.iter().find(|backup| criteria.is_given_by(backup)).map(|backup| backup.meta.name.clone())
+}
+
+fn backup_line(backup: &BackupObject) -> LiveBackup {
+    LiveBackup {
+        name: backup.meta.name.clone(),
+        storage: backup.storage.clone(),
+        state: backup.state.to_string(),
+        created: backup.meta.created,
+    }
+}

@@ -1,0 +1,117 @@
+//! Reports the open incidents of a repository. Reads Git and, on request, the clusters and the forge. Writes nothing.
+//!
+//! If one part cannot be read, the report still has the others, and a failure is returned beside it.
+
+mod built_roots;
+mod drift;
+mod effect;
+mod filter;
+mod incident_line;
+mod key_expiry;
+mod kustomizations;
+mod live;
+mod next;
+mod overview;
+mod pull_requests;
+
+use std::cmp::Reverse;
+
+use jiff::Timestamp;
+
+use super::incidents::{IncidentList, IncidentRecord, list_incidents};
+use super::{BuildOptions, RepositoryOptions};
+use crate::diagnose::clock::BucketRules;
+use crate::failure::{Failure, refused};
+use crate::git::Repository;
+use crate::kubernetes::Access;
+use crate::kustomize::restrict::Restrictor;
+use crate::model::binlog::BinlogExpiry;
+use crate::model::finding::Finding;
+use crate::report::{FindingLine, Standing, StatusReport};
+use crate::suggestion::SuggestedCommand;
+use built_roots::BuiltRoots;
+use incident_line::StatusSources;
+use live::LiveClusters;
+pub(crate) use overview::{OverviewOutcome, read_overview};
+pub(crate) use pull_requests::PullRequestLookup;
+use pull_requests::PullRequests;
+
+pub(crate) struct StatusRequest {
+    pub(crate) repository: RepositoryOptions,
+    /// Limits the report to this incident.
+    pub(crate) incident: Option<String>,
+    /// Limits the report to these clusters, unless it is empty.
+    pub(crate) clusters: Vec<String>,
+    pub(crate) build: BuildOptions,
+    /// Overrides the load restrictor of every root.
+    pub(crate) restrictor: Option<Restrictor>,
+    /// `None` leaves out the live state of the clusters.
+    pub(crate) access: Option<Access>,
+    pub(crate) pull_requests: PullRequestLookup,
+    pub(crate) bucket_rules: BucketRules,
+    /// Overrides the binlog expiry in the clusters' configuration.
+    pub(crate) binlog_expiry: Option<BinlogExpiry>,
+}
+
+pub(crate) struct StatusOutcome {
+    pub(crate) report: StatusReport,
+    /// The most severe reason why the report is incomplete.
+    pub(crate) failure: Option<Failure>,
+    /// Notes about the kustomize implementation that was used.
+    pub(crate) notes: Vec<String>,
+}
+
+pub(crate) fn read_status(request: &StatusRequest, now: Timestamp) -> anyhow::Result<StatusOutcome> {
+    let repository = Repository::open(&request.repository.path)?;
+    let base = repository.base(request.repository.base.as_deref())?;
+
+    let IncidentList { mut records, mut findings, multi_cluster_ids, merged } =
+        list_incidents(&repository, &base, request.incident.as_deref(), now)?;
+    let filtered = filter::retain_requested(&mut records, &repository, &base, request)?;
+    let git_failure = unreadable_file_error(&records, request).or(filtered.failure);
+    findings.extend(key_expiry::find_expiring_keys(&repository, &base, &request.repository, now)?);
+    findings.extend(kustomizations::find_incomplete(&repository, &base, &records)?);
+
+    let roots = BuiltRoots::build_for_incidents(&repository, &base, &records, request);
+    let build_failures = roots.failures(&request.repository.path, &base);
+    findings.extend(build_failures.iter().map(|failure| Finding::warn("root-unbuildable", failure.fact.clone())));
+
+    effect::mark_ineffective(&mut records, &roots);
+    findings.extend(drift::check_additions(&records, &merged, &roots, &request.repository));
+    effect::drop_ended_by_failback(&mut records);
+    findings.extend(effect::check_reverts(&mut records, &roots));
+    if request.incident.is_none() {
+        records.retain(|record| !effect::was_removed_safely(record, &roots));
+    }
+
+    let pull_requests = PullRequests::read(&repository, &base, &records, &request.pull_requests);
+    pull_requests.mark_closed(&mut records);
+
+    let live = LiveClusters::read(&repository.tree(&base.commit)?, &records, &roots, request)?;
+    findings.extend(live.config_warning.clone());
+
+    let failures = [git_failure, build_failures.into_iter().next(), pull_requests.failure.clone(), live.failure()];
+    // The highest exit code wins, and among equals the first failure.
+    let failure = failures.into_iter().flatten().min_by_key(|failure| Reverse(failure.kind.exit_code()));
+
+    let sources =
+        StatusSources { request, now, repository, base, multi_cluster_ids, merged, roots, pull_requests, live };
+    let incidents = records.iter().map(|record| sources.incident_line(record)).collect::<anyhow::Result<_>>()?;
+    let report = StatusReport {
+        base: sources.base.name,
+        commit: sources.base.commit.id,
+        live: sources.live.servers,
+        at: now.to_string(),
+        incidents,
+        left_out: filtered.hidden_incidents,
+        findings: findings.iter().map(FindingLine::of).collect(),
+    };
+
+    Ok(StatusOutcome { report, failure, notes: sources.roots.builder_notes })
+}
+
+fn unreadable_file_error(records: &[IncidentRecord], request: &StatusRequest) -> Option<Failure> {
+    let record = records.iter().find(|record| record.state == Standing::Unreadable)?;
+    let history = SuggestedCommand::git("log").switch("--").operand(record.incident_file());
+    Some(refused(record.message.clone()).hint(request.repository.apply_to(history)))
+}

@@ -1,0 +1,96 @@
+//! Turns the next step of an incident into a command, filled in with what Git and the cluster show.
+
+use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
+use crate::model::incident::Stage;
+use crate::plan::repair_command;
+use crate::report::Standing;
+use crate::suggestion::Subcommand::{Backups, Build, Diagnose, Preview, Propose, Status, Verify};
+use crate::suggestion::{Arguments, SuggestedCommand};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::incidents::{IncidentRecord, file_history_command};
+
+/// The flags that the suggested commands for one incident and cluster share.
+pub(super) struct CommandContext<'a> {
+    pub(super) repository: &'a RepositoryOptions,
+    /// `--context` and `--kubeconfig`.
+    pub(super) access_flags: Arguments,
+    /// The name of the cluster, if the incident has several.
+    pub(super) cluster: Option<&'a str>,
+}
+
+impl CommandContext<'_> {
+    /// Returns the next command, if there is something to do. `confirmed_backup` has succeeded since the merge.
+    pub(super) fn suggest_next(
+        &self,
+        record: &IncidentRecord,
+        state: Option<IncidentState>,
+        confirmed_backup: Option<&str>,
+    ) -> Option<SuggestedCommand> {
+        let (Some(incident), Some(state), Some(rollout)) = (&record.incident, state, rollout(record, confirmed_backup))
+        else {
+            // The incident file is unreadable.
+            return Some(self.repository.apply_to(file_history_command(&record.incident_file())));
+        };
+
+        let for_incident = |subcommand| {
+            SuggestedCommand::leeward(subcommand)
+                .flag("--incident", &incident.id)
+                .optional_flag("--cluster", self.cluster)
+        };
+        let propose = |stage: Stage| for_incident(Propose).flag("--stage", stage.word());
+
+        let command = match lifecycle::next_step(state, rollout) {
+            NextStep::Review => SuggestedCommand::leeward(Preview).flag("--head", &record.proposed.as_ref()?.revision),
+            NextStep::TakeTestBackup => for_incident(Verify).switch("--test-backup"),
+            NextStep::Verify => for_incident(Verify),
+            NextStep::Propose(Stage::Resume) => {
+                propose(Stage::Resume).optional_flag("--confirmed-backup", confirmed_backup)
+            }
+            NextStep::Propose(stage) => propose(stage),
+            // `propose` checks the original storage and refuses until a backup has succeeded there.
+            NextStep::AwaitOriginalStorage => propose(Stage::Failback),
+            NextStep::Repair => return Some(self.repository.apply_to(repair_command(incident))),
+            NextStep::FixBuild => {
+                let root = if incident.cluster.root.is_empty() { "." } else { &incident.cluster.root };
+                return Some(self.repository.apply_to(SuggestedCommand::leeward(Build).operand(root)));
+            }
+            NextStep::FollowLaterIncident => {
+                SuggestedCommand::leeward(Status).flag("--incident", record.superseded_by.as_ref()?)
+            }
+            NextStep::Diagnose => {
+                let name = &incident.cluster;
+                let recorded = if name.namespace.is_empty() { name.shown() } else { name.id().short() };
+                SuggestedCommand::leeward(Diagnose).flag("--cluster", self.cluster.unwrap_or(&recorded))
+            }
+            NextStep::Done => return None,
+        };
+
+        Some(self.repository.apply_to(command).append(&self.access_flags))
+    }
+
+    pub(super) fn list_backups(&self, cluster: &str) -> SuggestedCommand {
+        let command = SuggestedCommand::leeward(Backups).flag("--cluster", cluster);
+        self.repository.apply_to(command).append(&self.access_flags)
+    }
+}
+
+/// Returns `None` if the incident file is unreadable.
+fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Rollout> {
+    let stage = record.incident.as_ref()?.stage;
+    let is_repair_proposed =
+        record.proposed.as_ref().is_some_and(|branch| branch.stage == stage && !branch.is_abandoned());
+
+    Some(match record.state {
+        Standing::Proposed | Standing::Abandoned => Rollout::Proposed,
+        Standing::InBase if record.proposed.is_some() => Rollout::Proposed,
+        Standing::InBase if confirmed_backup.is_some() => Rollout::Merged(BackupEvidence::OnCurrentStorage),
+        Standing::InBase => Rollout::Merged(BackupEvidence::Unknown),
+        Standing::Edited | Standing::WithoutEffect if is_repair_proposed => Rollout::Proposed,
+        Standing::Edited | Standing::WithoutEffect => Rollout::Drifted,
+        Standing::EffectUnknown => Rollout::Unbuildable,
+        Standing::Superseded => Rollout::Superseded,
+        Standing::TakenOut if record.before_revert.is_some() => Rollout::Reverted,
+        Standing::TakenOut | Standing::ClusterGone => Rollout::Removed,
+        Standing::Unreadable => return None,
+    })
+}

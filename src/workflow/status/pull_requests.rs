@@ -1,0 +1,123 @@
+//! Looks up the pull requests of leeward's branches on the forge (GitHub, GitLab or Gitea).
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::failure::Failure;
+use crate::forge::{self, Forge, Marker, PullRequest, State};
+use crate::git::{Base, Repository};
+use crate::model::name::IncidentId;
+use crate::report::{PullRequestLine, Standing};
+use crate::workflow::errors::outside;
+use crate::workflow::forges::{self, state_word};
+use crate::workflow::incidents::{IncidentRecord, branch_name};
+
+pub(crate) struct PullRequestLookup {
+    /// Whether to contact the forge. Links for opening a pull request are computed either way.
+    pub(crate) is_enabled: bool,
+    /// `None` selects the default remote.
+    pub(crate) remote: Option<String>,
+    /// `None` detects the forge from the remote's address.
+    pub(crate) forge: Option<forge::Kind>,
+    pub(crate) timeout: Duration,
+}
+
+#[derive(Default)]
+pub(super) struct PullRequests {
+    by_branch: BTreeMap<String, PullRequest>,
+    compare_urls: BTreeMap<String, String>,
+    /// The error that ended the lookup early. The results before it are kept.
+    pub(super) failure: Option<Failure>,
+}
+
+impl PullRequests {
+    pub(super) fn read(
+        repository: &Repository,
+        base: &Base,
+        records: &[IncidentRecord],
+        lookup: &PullRequestLookup,
+    ) -> Self {
+        let mut pull_requests = Self::default();
+
+        // A repository without a forge is an error only if the user asked for pull requests.
+        if let Err(error) = pull_requests.load(repository, base, records, lookup)
+            && lookup.is_enabled
+        {
+            pull_requests.failure = Some(outside(&error));
+        }
+
+        pull_requests
+    }
+
+    fn load(
+        &mut self,
+        repository: &Repository,
+        base: &Base,
+        records: &[IncidentRecord],
+        lookup: &PullRequestLookup,
+    ) -> anyhow::Result<()> {
+        let remote = repository.remote_for(lookup.remote.as_deref(), lookup.timeout)?;
+        let project = forges::project(&remote, lookup.forge)?;
+        let base_branch = remote.bare(&base.name);
+
+        for branch in records.iter().filter_map(|record| record.proposed.as_ref()) {
+            self.compare_urls.insert(branch.name.clone(), project.compare_url(base_branch, &branch.name));
+        }
+
+        if lookup.is_enabled {
+            self.query_forge(&forges::connect(project, lookup.timeout.as_secs())?, base_branch, records)?;
+        }
+
+        Ok(())
+    }
+
+    /// Finds the pull requests of the current and the proposed stage of each incident.
+    fn query_forge(&mut self, forge: &Forge, base_branch: &str, records: &[IncidentRecord]) -> anyhow::Result<()> {
+        let mut stages = Vec::new();
+        for record in records {
+            stages.extend(record.incident.as_ref().map(|incident| (&record.id, incident.stage)));
+            stages.extend(record.proposed.as_ref().map(|branch| (&record.id, branch.stage)));
+        }
+        stages.sort_by_key(|&(id, stage)| (id, stage.position()));
+        stages.dedup();
+
+        for (id, stage) in stages {
+            let branch = branch_name(id, stage);
+            let marker = Marker::new(&IncidentId::parse(id)?, stage);
+            if let Some(pull_request) = forge.find(&branch, base_branch, &marker)? {
+                self.by_branch.insert(branch, pull_request);
+            }
+        }
+
+        Ok(())
+    }
+
+    pub(super) fn report_line(&self, branch: &str) -> Option<PullRequestLine> {
+        let PullRequest { number, url, state, .. } = self.by_branch.get(branch)?;
+        Some(PullRequestLine { number: *number, url: url.clone(), state: state_word(state).to_owned() })
+    }
+
+    /// Returns the web page on which the user can open a pull request for a branch.
+    pub(super) fn compare_url(&self, branch: &str) -> Option<String> {
+        self.compare_urls.get(branch).cloned()
+    }
+
+    /// Marks a proposal as abandoned if its pull request was closed without a merge.
+    pub(super) fn mark_closed(&self, records: &mut [IncidentRecord]) {
+        for record in records {
+            let Some(branch) = &mut record.proposed else { continue };
+            let Some(PullRequest { number, state: State::Closed, .. }) = self.by_branch.get(&branch.name) else {
+                continue;
+            };
+            branch.is_pull_request_closed = true;
+
+            if matches!(record.state, Standing::Proposed | Standing::Abandoned) {
+                record.state = Standing::Abandoned;
+                record.append_to_message(&format!("pull request {number} was closed"));
+            } else {
+                let detail = format!("pull request {number} of {} was closed", branch.name);
+                record.append_to_message(&detail);
+            }
+        }
+    }
+}

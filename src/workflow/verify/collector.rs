@@ -1,0 +1,109 @@
+//! Reads the newest pod of the binlog collector, the Deployment that uploads binlogs for point-in-time recovery.
+//! Terminating pods are ignored, and so are earlier crashes of a container that has been running for a while.
+
+use jiff::{SignedDuration, Timestamp};
+use serde_json::Value;
+
+use super::reader::PollReader;
+use crate::kubernetes::Run;
+use crate::model::live::{Reason, Trouble};
+use crate::model::observed::{ContainerState, PodState};
+use crate::model::version::Quirk;
+use crate::verify::{self, DesiredCluster, FailingPod, Ill, Newest, STAYS};
+
+const COLLECTOR_CONTAINER: &str = "pitr";
+
+/// One run of the collector's container, between two restarts.
+pub(super) struct ObservedRun {
+    pod: String,
+    restarts: u32,
+    first_seen_at: Timestamp,
+}
+
+/// Returns the state of the newest pod, and updates `last_run`. No failure counts as permanent before `grace_end`.
+pub(super) fn read_newest_pod(
+    reader: &mut PollReader<'_>,
+    desired: &DesiredCluster,
+    deployment: &Value,
+    last_run: &mut Option<ObservedRun>,
+    grace_end: Option<Timestamp>,
+    now: Timestamp,
+) -> Newest {
+    let pods = match reader.list_pods(pod_selector(deployment, desired.name())) {
+        Ok(pods) => pods,
+        Err(error) => {
+            reader.record_error(&error);
+            return Newest::Unread(error);
+        }
+    };
+    let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else { return Newest::None };
+
+    let is_grace_over = grace_end.is_none_or(|end| now >= end);
+    let to_collector_failure = |failure: FailingPod| Ill {
+        fact: format!("pod {}: {}", failure.pod, failure.fact),
+        is_sure: failure.is_sure && is_grace_over,
+    };
+
+    let Some(container) = running_container(pod) else {
+        return Newest::Down(reader.read_pod_failure(pod, COLLECTOR_CONTAINER).map(to_collector_failure));
+    };
+
+    let uptime = measure_uptime(pod, container, last_run, now);
+    if uptime >= STAYS {
+        return Newest::Up { age: uptime, before: None, answered: has_reached_storage(reader, desired, pod) };
+    }
+
+    let has_crashed = container.ended.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0);
+    let crash = has_crashed.then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, Run::Previous));
+    Newest::Up { age: uptime, before: crash.map(to_collector_failure), answered: Ok(false) }
+}
+
+fn running_container(pod: &PodState) -> Option<&ContainerState> {
+    if pod.phase != "Running" {
+        return None;
+    }
+
+    pod.containers.iter().find(|container| container.name == COLLECTOR_CONTAINER && container.is_running)
+}
+
+/// Returns whether the collector's log shows a response from the storage.
+fn has_reached_storage(reader: &mut PollReader<'_>, desired: &DesiredCluster, pod: &PodState) -> Result<bool, Trouble> {
+    if desired.rules.has(Quirk::CollectsBlindly) {
+        let message = "up to crVersion 1.13, it does not say whether its storage answers";
+        return Err(Trouble::new(Reason::NotModelled, message));
+    }
+
+    let log =
+        reader.read_log_tail(pod, COLLECTOR_CONTAINER, Run::Current).inspect_err(|error| reader.record_error(error))?;
+    Ok(verify::has_answer(&log))
+}
+
+/// Returns how long the container has been running. The node's clock may be ahead, so the time since leeward first saw
+/// this run is a lower bound.
+fn measure_uptime(
+    pod: &PodState,
+    container: &ContainerState,
+    last_run: &mut Option<ObservedRun>,
+    now: Timestamp,
+) -> SignedDuration {
+    let first_seen_at = match last_run {
+        Some(run) if run.pod == pod.meta.name && run.restarts == container.restarts => run.first_seen_at,
+        _ => now,
+    };
+    *last_run = Some(ObservedRun { pod: pod.meta.name.clone(), restarts: container.restarts, first_seen_at });
+
+    let reported_start = container.started_at.or(container.ended_at).unwrap_or(now);
+    now.duration_since(reported_start.min(first_seen_at))
+}
+
+/// Returns the Deployment's label selector, or else the labels that the operator normally sets.
+fn pod_selector(deployment: &Value, cluster_name: &str) -> String {
+    let labels = deployment["spec"]["selector"]["matchLabels"].as_object().into_iter().flatten();
+    let terms: Vec<String> = labels.filter_map(|(name, value)| Some(format!("{name}={}", value.as_str()?))).collect();
+
+    if terms.is_empty() {
+        format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={cluster_name}")
+    } else {
+        terms.join(",")
+    }
+}

@@ -1,0 +1,70 @@
+//! Reads the Flux or Argo CD objects that deploy the cluster, and asks them to sync for `verify --reconcile`.
+
+use jiff::Timestamp;
+
+use super::reader::PollReader;
+use crate::kubernetes::How;
+use crate::model::object::ObjectId;
+use crate::model::observed::ClusterState;
+use crate::preview;
+use crate::verify::{DesiredCluster, flux_source_ids, is_controller_object};
+
+/// Loads the controller's objects and the cluster into the reader's cache. Returns the cluster if it was found.
+pub(super) fn read_controller_and_cluster(
+    reader: &mut PollReader<'_>,
+    desired: &DesiredCluster,
+) -> Option<ClusterState> {
+    // The controller is read first, so that the cluster is at least as new as the revision that it reports.
+    for owner in desired.root.owners() {
+        let ids = preview::controllers_wanted(&desired.deployed, Some(&owner.manifest), &reader.cache);
+        reader.load(ids, How::Whole);
+    }
+    reader.load(flux_source_ids(&reader.cache), How::Whole);
+
+    let cluster = reader.get(&desired.object_id());
+
+    // If Git declares no controller, the metadata of the live cluster may name one.
+    if desired.root.owner.is_none() {
+        let ids = preview::controllers_wanted(&desired.deployed, None, &reader.cache);
+        reader.load(ids, How::Whole);
+        reader.load(flux_source_ids(&reader.cache), How::Whole);
+    }
+
+    let controllers: Vec<ObjectId> =
+        reader.cache.objects.keys().filter(|id| is_controller_object(id)).cloned().collect();
+    for id in &controllers {
+        reader.watch_cached(id);
+    }
+    reader.watch_cached(&desired.object_id());
+
+    cluster.found().map(ClusterState::read)
+}
+
+/// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of them.
+pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<String> {
+    let existing = reader.cache.objects.iter().filter(|(_, reading)| reading.found().is_some());
+    let mut ids: Vec<&ObjectId> = existing.map(|(id, _)| id).collect();
+    // Flux sources come first, because they have to fetch the commit before a Kustomization can apply it.
+    ids.sort_by_key(|id| is_controller_object(id));
+
+    let mut notes = Vec::new();
+    for id in ids {
+        let (annotation, value) = match id.group.as_str() {
+            "kustomize.toolkit.fluxcd.io" | "source.toolkit.fluxcd.io" => {
+                ("reconcile.fluxcd.io/requestedAt", now.to_string())
+            }
+            "argoproj.io" if id.kind == "Application" => ("argocd.argoproj.io/refresh", "normal".to_owned()),
+            _ => continue,
+        };
+
+        notes.push(match reader.client.annotate(id, annotation, &value) {
+            Ok(()) => format!("`{id}` was asked to sync now"),
+            Err(error) => {
+                let hint = error.hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
+                format!("`{id}` could not be asked to sync now: {}{hint}", error.fact)
+            }
+        });
+    }
+
+    notes
+}

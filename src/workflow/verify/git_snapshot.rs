@@ -1,0 +1,225 @@
+//! The Git side of `verify`: the proposal, and its cluster as the base branch builds it.
+//! It is refreshed between polls, because the proposal can be merged, edited or reverted during the wait.
+
+use std::time::{Duration, Instant};
+
+use anyhow::Context as _;
+
+use super::VerifyRequest;
+use crate::builder::Builder;
+use crate::discovery::{self, Root};
+use crate::failure::refused;
+use crate::fleet::Fleet;
+use crate::git::{Commit, Repository, Tree};
+use crate::model::cluster::Cluster;
+use crate::model::incident::ClusterName;
+use crate::model::live::Scope;
+use crate::model::object::{Object, ObjectId};
+use crate::model::path::RepoPath;
+use crate::model::version::Version;
+use crate::preview::{self, Deployed};
+use crate::suggestion::{Hint, placeholder};
+use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
+use crate::workflow::incidents::{Proposal, ProposalQuery};
+use crate::workflow::recovery::{self, config_in, load_fleet};
+use crate::workflow::roots::build_clusters;
+
+pub(super) struct GitSnapshot<'a> {
+    request: &'a VerifyRequest,
+    /// The request's query, pinned to the incident and cluster that it first matched.
+    query: ProposalQuery,
+    pub(super) repository: &'a Repository,
+    pub(super) builder: Builder,
+    pub(super) proposal: Proposal,
+    pub(super) desired: DesiredCluster,
+    /// All clusters of the base.
+    pub(super) fleet: Fleet,
+    /// Set if the remote did not answer the first fetch.
+    pub(super) fetch_note: Option<String>,
+}
+
+pub(super) struct GitUpdate {
+    pub(super) has_base_moved: bool,
+    /// Whether the base has another version of the change, which earlier backups do not prove.
+    pub(super) has_proposal_changed: bool,
+}
+
+impl<'a> GitSnapshot<'a> {
+    pub(super) fn read(
+        repository: &'a Repository,
+        request: &'a VerifyRequest,
+        fetch_timeout: Duration,
+    ) -> anyhow::Result<Self> {
+        let mut query = request.proposal.clone();
+        let fetch_note = fetch_if_requested(repository, request, &mut query, fetch_timeout)?;
+
+        let proposal = Proposal::find(repository, &query, request.access.context.as_deref())?;
+        query.incident = Some(proposal.incident().id.clone());
+        query.cluster = Some(proposal.incident().cluster.shown());
+
+        let builder = request.build.create_builder();
+        let tree = repository.tree(&proposal.base.commit)?;
+        let desired = build_desired_cluster(&tree, &proposal.incident().cluster, request, &builder)?;
+        let fleet = read_base_fleet(&tree, &builder)?;
+
+        Ok(Self { request, query, repository, builder, proposal, desired, fleet, fetch_note })
+    }
+
+    pub(super) fn refresh(&mut self, fetch_timeout: Duration) -> anyhow::Result<GitUpdate> {
+        fetch_if_requested(self.repository, self.request, &mut self.query, fetch_timeout)?;
+
+        let proposal = Proposal::find(self.repository, &self.query, None)?;
+        let update = GitUpdate {
+            has_base_moved: proposal.base.commit != self.proposal.base.commit,
+            has_proposal_changed: proposal.bounds != self.proposal.bounds,
+        };
+        self.proposal = proposal;
+
+        if update.has_base_moved {
+            let commit = &self.proposal.base.commit;
+            self.desired = self.build_at(commit)?;
+            self.fleet = read_base_fleet(&self.repository.tree(commit)?, &self.builder)?;
+        }
+
+        Ok(update)
+    }
+
+    pub(super) fn expected_change(&self) -> ExpectedChange<'_> {
+        let storages = match &self.request.storage {
+            Some(requested) => std::slice::from_ref(requested),
+            None => &self.proposal.target_storages,
+        };
+
+        ExpectedChange {
+            incident: self.proposal.incident(),
+            stage: self.proposal.stage,
+            desired: &self.desired,
+            storages,
+            merged_at: self.proposal.bounds.since,
+            digest: &self.proposal.bounds.change,
+        }
+    }
+
+    /// Checks that the overlay is merged and that the built cluster has its settings.
+    pub(super) fn check_merged(&self) -> Check {
+        let mut merge = self.proposal.merge.clone();
+        if matches!(merge.state, MergedState::Stands { .. })
+            && let Some(reason) = verify::missing(self.proposal.incident(), &self.desired.cluster.backup)
+        {
+            merge.state = MergedState::WithoutEffect { folder: self.proposal.overlay.folder.to_string(), why: reason };
+        }
+
+        verify::merged(&merge)
+    }
+
+    /// Returns whether a commit is known to build the same cluster object as the base.
+    pub(super) fn builds_like_base(&self, commit_id: &str) -> bool {
+        if commit_id == self.proposal.base.commit.id {
+            return true;
+        }
+
+        let Some(commit) = self.repository.commit_by_id(commit_id) else { return false };
+        self.build_at(&commit).is_ok_and(|other| other.deployed.after == self.desired.deployed.after)
+    }
+
+    fn build_at(&self, commit: &Commit) -> anyhow::Result<DesiredCluster> {
+        let tree = self.repository.tree(commit)?;
+        build_desired_cluster(&tree, &self.proposal.incident().cluster, self.request, &self.builder)
+    }
+}
+
+/// Fetches the base and leeward's branches, and points `query` at the fetched base.
+/// Returns a note if the remote did not answer.
+fn fetch_if_requested(
+    repository: &Repository,
+    request: &VerifyRequest,
+    query: &mut ProposalQuery,
+    timeout: Duration,
+) -> anyhow::Result<Option<String>> {
+    if !request.fetch {
+        return Ok(None);
+    }
+
+    let started = Instant::now();
+    let remote = repository.remote_for(request.remote.as_deref(), timeout)?;
+    let revision = remote.start(request.proposal.repository.base.as_deref())?;
+    let base = repository.base(Some(&revision))?;
+    query.repository.base = Some(revision);
+
+    // A remote that has just timed out is not contacted a second time.
+    if started.elapsed() < timeout && remote.is_at(remote.bare(&base.name), &base.commit)? {
+        return Ok(None);
+    }
+
+    Ok(Some(format!("remote `{}` did not answer: using `{}` as of the last fetch", remote.name(), base.name)))
+}
+
+fn read_base_fleet(tree: &Tree<'_>, builder: &Builder) -> anyhow::Result<Fleet> {
+    load_fleet(tree, builder, config_in(tree)?.unwrap_or_default())
+}
+
+fn build_desired_cluster(
+    tree: &Tree<'_>,
+    name: &ClusterName,
+    request: &VerifyRequest,
+    builder: &Builder,
+) -> anyhow::Result<DesiredCluster> {
+    let path = RepoPath::parse(&name.root)?;
+    let mut root = discovery::named_root(tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
+    root.restrictor = request.restrictor.unwrap_or(root.restrictor);
+
+    let objects = build_clusters(tree, &root, builder)?.objects.into_iter().map(|built| built.object);
+    let object = find_cluster_object(objects, &root, name).ok_or_else(|| {
+        refused(format!("`{}` no longer has `PerconaXtraDBCluster {}`", root.path, name.name))
+            .hint(Hint::flag("--base", placeholder("REV")))
+    })?;
+
+    let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
+    let substituted = Object { id: object.id.clone(), ..substitute_variables(&object, &root) };
+    let cluster = Cluster::read(&root.path, &substituted, default_namespace)?.context("it is not a cluster")?;
+    let namespace = cluster.id.namespace.clone().ok_or_else(|| {
+        refused(format!("the namespace of `{}` is not known", name.name)).hint("`metadata.namespace` in Git")
+    })?;
+
+    let config = config_in(tree)?.unwrap_or_default();
+    let operator_version = request.operator_version.as_deref().map(Version::parse).transpose()?;
+    let rules = recovery::rules(operator_version, &config, &cluster)
+        .with_context(|| format!("failed to read `{}`", cluster.id.short()))?;
+
+    let deployed = Deployed {
+        path: root.path.clone(),
+        before: vec![object.clone()],
+        after: vec![object],
+        in_base: true,
+        in_head: true,
+    };
+    Ok(DesiredCluster { root, deployed, cluster, namespace, rules })
+}
+
+/// Finds a cluster by name among built objects. Prefers one in the namespace that the incident recorded.
+fn find_cluster_object(objects: impl Iterator<Item = Object>, root: &Root, name: &ClusterName) -> Option<Object> {
+    // The preview substitutes variables itself, so only the id is resolved here.
+    let candidates: Vec<Object> = objects
+        .filter(Object::is_cluster)
+        .map(|object| Object { id: substitute_variables(&object, root).id, ..object })
+        .filter(|object| object.id.name == name.name)
+        .collect();
+
+    let owner = root.owner.as_ref().map(|owner| &owner.manifest);
+    let candidates = preview::placed(candidates, owner, &|_: &ObjectId| Some(Scope::Namespaced));
+
+    let in_namespace = candidates.iter().find(|object| {
+        name.namespace.is_empty() || object.id.namespace.as_deref().is_none_or(|namespace| namespace == name.namespace)
+    });
+    in_namespace.or(candidates.first()).cloned()
+}
+
+/// Applies the `postBuild` variables of the root's Flux Kustomization.
+fn substitute_variables(object: &Object, root: &Root) -> Object {
+    let mut value = object.value.clone();
+    if let Some(variables) = root.owners().find_map(|owner| owner.substitutes.as_ref()) {
+        variables.fill(&mut value);
+    }
+
+    Object::new(value)
+}

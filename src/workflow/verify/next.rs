@@ -1,0 +1,132 @@
+//! Suggests the command to run after `verify`: either `verify` again, or `propose` for the next stage.
+
+use super::git_snapshot::GitSnapshot;
+use super::poll::PollResult;
+use super::{BackupSelection, VerifyRequest};
+use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
+use crate::model::incident::Stage;
+use crate::redact;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+use crate::verify::{CheckName, Outcome};
+use crate::workflow::forges::is_on_forge;
+
+/// The purpose of running `verify` again.
+#[derive(Clone, Copy)]
+enum Rerun<'a> {
+    WaitForMerge,
+    TakeTestBackup,
+    WaitForBackup(&'a str),
+}
+
+/// Returns the next command, or `None` if nothing is left to do or the user has to fix something first.
+pub(super) fn suggest_next(request: &VerifyRequest, git: &GitSnapshot<'_>, result: &PollResult) -> Option<Hint> {
+    let command = if outcome_of(result, CheckName::Backup) == Some(Outcome::Passed) && result.verdict.is_enough() {
+        propose_next_stage(request, git, &result.backup.as_ref()?.name)?
+    } else {
+        rerun_command(request, git, choose_rerun(request, result)?)
+    };
+
+    Some(Hint::from(command).redacted(redact::text))
+}
+
+fn outcome_of(result: &PollResult, name: CheckName) -> Option<Outcome> {
+    result.verdict.check(name).map(|check| check.outcome)
+}
+
+fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<Rerun<'a>> {
+    if outcome_of(result, CheckName::Merged)? == Outcome::Waiting {
+        return Some(Rerun::WaitForMerge);
+    }
+
+    let outcome = outcome_of(result, CheckName::Backup)?;
+    if let Some(backup) = &result.backup {
+        return (outcome == Outcome::Waiting).then_some(Rerun::WaitForBackup(&backup.name));
+    }
+
+    let test_backup_can_help = match outcome {
+        // An earlier test backup has to finish before this one can be created.
+        Outcome::Waiting => true,
+        // Repeating `--test-backup` helps only after a transient error. It reuses a Backup that was created anyway.
+        Outcome::CannotTell => {
+            result.verdict.goes_on() && (request.backup != BackupSelection::Test || result.transient_error.is_some())
+        }
+        // The Backup that the user named proves nothing.
+        Outcome::Failed => request.backup.name().is_some(),
+        Outcome::Passed => false,
+    };
+    test_backup_can_help.then_some(Rerun::TakeTestBackup)
+}
+
+fn rerun_command(request: &VerifyRequest, git: &GitSnapshot<'_>, rerun: Rerun<'_>) -> SuggestedCommand {
+    let query = &request.proposal;
+    let command = query
+        .suggest(Subcommand::Verify)
+        .flag("--incident", &git.proposal.incident().id)
+        .optional_flag("--stage", query.stage.map(Stage::word))
+        .optional_flag("--cluster", query.cluster.as_ref());
+
+    // `--storage` is valid only together with `--test-backup`.
+    let without_storage = request.rerun_flags.clone().without(&["--storage"]);
+    match rerun {
+        Rerun::WaitForMerge => command.append(&without_storage).switch("--fetch"),
+        Rerun::TakeTestBackup => command.append(&request.rerun_flags).switch("--test-backup"),
+        Rerun::WaitForBackup(name) => command.append(&without_storage).flag("--backup", name),
+    }
+}
+
+fn propose_next_stage(request: &VerifyRequest, git: &GitSnapshot<'_>, backup_name: &str) -> Option<SuggestedCommand> {
+    let GitSnapshot { proposal, desired, .. } = git;
+    let incident = proposal.incident();
+
+    // A backup on an original storage allows the failback of the incident that left that storage.
+    let (evidence, proven_id) = match request.storage.as_ref().and_then(|name| proposal.original_storages.get(name)) {
+        Some(id) => (BackupEvidence::OnOriginalStorage, id),
+        None => (BackupEvidence::OnCurrentStorage, &incident.id),
+    };
+    let state = IncidentState::new(incident, desired.cluster.backup.pitr.enabled);
+    let step = lifecycle::next_step(state, Rollout::Merged(evidence));
+    let (stage, incident_id) = match step {
+        NextStep::Propose(stage) => (stage, proven_id),
+        // `propose` checks the original storage and refuses until a backup has succeeded there.
+        NextStep::AwaitOriginalStorage => (Stage::Failback, &proposal.first_incident_id),
+        _ => return None,
+    };
+
+    // Unlike `verify`, `propose` does not select a cluster by its context.
+    let cluster = if git.fleet.config().has_contexts() {
+        Some(desired.cluster.id.to_string())
+    } else {
+        request.proposal.cluster.clone()
+    };
+    let command = request
+        .proposal
+        .suggest(Subcommand::Propose)
+        .flag("--incident", incident_id)
+        .flag("--stage", stage.word())
+        .optional_flag("--cluster", cluster)
+        .optional_flag("--operator-version", request.operator_version.as_ref());
+
+    let needs_this_backup = matches!(step, NextStep::Propose(Stage::Resume | Stage::Failback));
+    let command = match &request.verdict_file {
+        Some(file) if needs_this_backup => command.flag("--verdict", file.display()),
+        // With access to the cluster, `propose` checks the Backup instead of trusting its name.
+        None if needs_this_backup => command.flag("--confirmed-backup", backup_name).append(&request.access_flags),
+        _ => command.append(&request.access_flags),
+    };
+    Some(command.switch_if("--pr", is_on_forge(git.repository)))
+}
+
+/// Adapts the hint of a check to this run. Returns `None` if it would not help.
+pub(super) fn adapt_hint(hint: Hint, request: &VerifyRequest) -> Option<Hint> {
+    if let Hint::Flags(flags) = &hint {
+        // In `verify`, `--timeout` limits the whole wait, so it does not help with one slow request.
+        if flags.has_flag("--timeout") || (flags.has_flag("--reconcile") && request.reconcile) {
+            return None;
+        }
+        if flags.has_flag("--test-backup") && request.backup.name().is_some() {
+            return Some("leave out --backup".into());
+        }
+    }
+
+    Some(request.proposal.repository.apply_to_hint(hint))
+}

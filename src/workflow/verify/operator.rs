@@ -1,0 +1,69 @@
+//! Reads the operator's schemas, and two things that can block a backup: running restores and the storages' Secrets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::reader::PollReader;
+use crate::kubernetes::{Cluster, How};
+use crate::model::live::{Reading, Trouble};
+use crate::model::object::PXC_GROUP;
+use crate::verify::{ExpectedChange, SecretSeen, SecretState};
+
+/// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in tables too.
+pub(super) fn read_schemas(client: &Cluster) -> BTreeMap<String, Value> {
+    let documents = client.documents(&[format!("{PXC_GROUP}/v1")]);
+    documents.into_iter().filter_map(|(version, document)| Some((version, document.ok()?))).collect()
+}
+
+/// Returns the name and the state of each unfinished restore of a cluster.
+pub(super) fn read_unfinished_restores(
+    reader: &mut PollReader<'_>,
+    cluster_name: &str,
+) -> Result<Vec<(String, String)>, Trouble> {
+    let mut unfinished = Vec::new();
+
+    for restore in reader.list_custom_resources("PerconaXtraDBClusterRestore")? {
+        let name = restore["metadata"]["name"].as_str().unwrap_or_default();
+        let state = restore["status"]["state"].as_str().unwrap_or_default();
+        if restore["spec"]["pxcCluster"] == cluster_name && !matches!(state, "Succeeded" | "Failed") {
+            unfinished.push((name.to_owned(), state.to_owned()));
+        }
+    }
+
+    Ok(unfinished)
+}
+
+/// Returns the state of each Secret that the new storages use. Without a `mode`, none of them is read.
+pub(super) fn read_secrets(
+    reader: &mut PollReader<'_>,
+    change: &ExpectedChange<'_>,
+    mode: Option<How>,
+) -> Vec<SecretSeen> {
+    let mut secrets = Vec::new();
+
+    for (name, required_keys) in change.required_secrets() {
+        let state = match mode {
+            Some(mode) => read_secret(reader, name, &required_keys, mode),
+            None => SecretState::NotAsked,
+        };
+        secrets.push(SecretSeen { name: format!("{}/{name}", reader.namespace), state });
+    }
+
+    secrets
+}
+
+fn read_secret(reader: &mut PollReader<'_>, name: &str, required_keys: &BTreeSet<&str>, mode: How) -> SecretState {
+    let id = reader.object_id("", "Secret", name);
+    reader.load([id.clone()], mode);
+
+    match &reader.cache.objects[&id] {
+        Reading::Absent(_) => SecretState::Absent,
+        Reading::Unread(error) => SecretState::Unread(error.clone()),
+        Reading::Found(_) if mode == How::MetadataOnly => SecretState::There,
+        Reading::Found(secret) => {
+            let is_missing = |key: &&str| secret["data"][*key].as_str().is_none_or(str::is_empty);
+            SecretState::Lacks(required_keys.iter().copied().filter(is_missing).map(str::to_owned).collect())
+        }
+    }
+}

@@ -1,0 +1,285 @@
+//! One poll of `verify`. This file sets the order of the checks: Git, the GitOps controller, the operator, the backup.
+//!
+//! The sibling modules read the data for each check, and `leeward_core::verify` judges it. The cluster is not read all
+//! at once, because later steps, above all creating a test backup, must not run while a check fails or is waiting.
+
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
+use serde_json::Value;
+
+use super::backup::{self, BackupTracker};
+use super::bucket::BucketAccess;
+use super::collector::{self, ObservedRun};
+use super::git_snapshot::GitSnapshot;
+use super::reader::PollReader;
+use super::{VerifyRequest, controller, lock, operator};
+use crate::kubernetes::{Cluster, Watched};
+use crate::model::live::{Reading, Trouble};
+use crate::model::object::BACKUP_KIND;
+use crate::model::observed::{BackupObject, ClusterState, Meta};
+use crate::report::BackupLine;
+use crate::verify::{
+    self, Check, CheckName, Collector, Followed, Intended, Known, Newest, Operated, Outcome, Verdict, Wanted,
+};
+use crate::workflow::sites::check_identity;
+
+/// The state that is carried from one poll to the next.
+#[derive(Default)]
+pub(super) struct PollHistory {
+    /// The schemas of the operator's kinds, which are read only once.
+    schemas: Option<BTreeMap<String, Value>>,
+    /// The first sync time that the controller reported. Later syncs must not restart the collector's grace period.
+    applied_at: Option<Timestamp>,
+    collector_run: Option<ObservedRun>,
+    pub(super) collector_created_at: Option<Timestamp>,
+    pub(super) followed_backup: Option<String>,
+    /// The last successful listing of the namespace's Backups.
+    pub(super) backups: Option<Vec<BackupObject>>,
+    /// The results of asking the controller to sync, which happens only once.
+    pub(super) sync_notes: Vec<String>,
+}
+
+#[derive(Default)]
+pub(super) struct PollResult {
+    pub(super) verdict: Verdict,
+    pub(super) backup: Option<BackupLine>,
+    /// A progress message for a backup that is still running.
+    pub(super) backup_progress: Option<String>,
+    /// The objects whose change should start the next poll.
+    pub(super) watched: Vec<Watched>,
+    pub(super) transient_error: Option<Trouble>,
+    /// Whether the API server responded to any request.
+    pub(super) has_response: bool,
+}
+
+pub(super) struct Poll<'a> {
+    pub(super) request: &'a VerifyRequest,
+    pub(super) git: &'a GitSnapshot<'a>,
+    pub(super) bucket: &'a BucketAccess,
+    /// The start of the whole run.
+    pub(super) started_at: Timestamp,
+    /// The start of this poll.
+    pub(super) now: Timestamp,
+}
+
+impl Poll<'_> {
+    /// # Errors
+    /// Fails if Git is unreadable, or if the live cluster is another site's cluster with the same name.
+    pub(super) fn run(&self, client: &Cluster, history: &mut PollHistory) -> anyhow::Result<PollResult> {
+        let mut result = PollResult::default();
+        result.verdict.add(self.git.check_merged());
+        if !result.verdict.goes_on() {
+            return Ok(result);
+        }
+
+        let desired = &self.git.desired;
+        let mut reader = PollReader::new(client, &desired.namespace);
+        let live_cluster = controller::read_controller_and_cluster(&mut reader, desired);
+        let applied_at = self.check_rollout(&reader, live_cluster.as_ref(), history, &mut result.verdict)?;
+
+        if self.request.reconcile && result.verdict.outcome() != Outcome::Passed && history.sync_notes.is_empty() {
+            history.sync_notes = controller::request_sync(&reader, self.now);
+        }
+
+        if result.verdict.goes_on()
+            && let Some(live_cluster) = &live_cluster
+        {
+            let applied_at = *history.applied_at.get_or_insert(applied_at.unwrap_or(self.started_at));
+            self.check_operator(&mut reader, live_cluster, applied_at, history, &mut result);
+        }
+
+        result.transient_error = reader.first_transient_error().cloned();
+        result.has_response = reader.has_response();
+        result.watched = reader.watched;
+        Ok(result)
+    }
+
+    /// Checks that Flux or Argo CD has applied the change and that the live cluster has it. Returns the sync time.
+    fn check_rollout(
+        &self,
+        reader: &PollReader<'_>,
+        live_cluster: Option<&ClusterState>,
+        history: &mut PollHistory,
+        verdict: &mut Verdict,
+    ) -> anyhow::Result<Option<Timestamp>> {
+        let GitSnapshot { repository, proposal, desired, fleet, .. } = self.git;
+        let mut name_buffer = String::new();
+        let controller = verify::find_controller(&reader.cache, desired, &mut name_buffer);
+
+        let mut commits = BTreeMap::new();
+        for id in controller.commits() {
+            let has_change = proposal.check_commit(repository, &id)?;
+            commits.insert(id, has_change);
+        }
+
+        let applied = verify::applied(&controller, &commits);
+        let is_applied = applied.outcome == Outcome::Passed;
+        verdict.add(applied);
+        if !verdict.goes_on() {
+            return Ok(controller.applied_at());
+        }
+
+        let schemas = history.schemas.get_or_insert_with(|| operator::read_schemas(reader.client));
+        let comparison = desired.compare_with_live(&reader.cache, schemas)?;
+        let lacks_fields = matches!(&comparison, Intended::Compared { missing, .. } if !missing.is_empty());
+        // Missing fields may still arrive if the controller is behind the base.
+        let is_up_to_date = || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
+        let sync_state = if is_applied && (!lacks_fields || is_up_to_date()) { Known::Applied } else { Known::NotTold };
+        verdict.add(verify::intended(&comparison, sync_state));
+
+        // Until the change is applied, an ambiguous live object may still turn out to be the right cluster.
+        if let Some(live_cluster) = live_cluster
+            && let Err(mismatch) = check_identity(fleet, &desired.cluster.id, reader.client, live_cluster)
+            && (verdict.goes_on() || mismatch.is_certain())
+        {
+            return Err(mismatch.to_failure(&desired.cluster.id, &reader.client.describe()).into());
+        }
+
+        Ok(controller.applied_at())
+    }
+
+    /// Checks the cluster's status, the Secrets, the backup lock, the binlog collector and finally the backup.
+    fn check_operator(
+        &self,
+        reader: &mut PollReader<'_>,
+        live_cluster: &ClusterState,
+        applied_at: Timestamp,
+        history: &mut PollHistory,
+        result: &mut PollResult,
+    ) {
+        let change = self.git.expected_change();
+        let grace_end = change.collector_grace_end(applied_at);
+
+        let restores = operator::read_unfinished_restores(reader, change.desired.name());
+        // The lock is read before the Backups, so that the list includes its holder.
+        let backup_lock = lock::read_lock(reader, change.desired, live_cluster);
+        let listing = reader.list_custom_resources(BACKUP_KIND);
+        let secrets = operator::read_secrets(reader, &change, self.request.secrets);
+
+        let backups = listing.as_ref().map(|objects| BackupObject::read_all(objects, &live_cluster.cr_version));
+        let backups = backups.as_deref().map_err(|error| *error);
+        if let Ok(backups) = backups {
+            history.backups = Some(backups.to_vec());
+        }
+
+        let tracker = listing.as_deref().map(|objects| {
+            BackupTracker::new(&change, live_cluster, objects, &self.request.backup, history.followed_backup.as_deref())
+        });
+        let own_backup = tracker.as_ref().ok().and_then(BackupTracker::existing_name);
+        let criteria = change.proof_criteria();
+        let proving_backup = backups.unwrap_or_default().iter().find(|backup| criteria.is_given_by(backup));
+
+        let status = Operated {
+            cluster: live_cluster,
+            restores: restores.as_deref(),
+            since: change.merged_at,
+            grace: grace_end,
+            now: self.now,
+        };
+        let checks = &mut result.verdict.checks;
+        checks.push(verify::observed(&status));
+        checks.extend(verify::secret(&secrets, proving_backup.map(|backup| backup.meta.name.as_str())));
+        checks.extend(lock::check_lock(reader, &change, &backup_lock, backups, own_backup));
+        checks.extend(self.check_collector(reader, grace_end, history));
+
+        let may_create_backup = result.verdict.goes_on();
+        let followed = match tracker {
+            Ok(tracker) => tracker.follow_or_create(reader, may_create_backup),
+            Err(error) => {
+                Some(Followed::Unread(format!("the list of Backups in `{}`", reader.namespace), error.clone()))
+            }
+        };
+        if let Some(followed) = followed {
+            self.check_backup(reader, &followed, history, result);
+        }
+    }
+
+    /// Checks that the binlog collector runs if point-in-time recovery is on, and that it is gone otherwise.
+    fn check_collector(
+        &self,
+        reader: &mut PollReader<'_>,
+        grace_end: Option<Timestamp>,
+        history: &mut PollHistory,
+    ) -> Option<Check> {
+        let change = self.git.expected_change();
+        history.collector_created_at = None;
+        let expected = match change.backup_spec().pitr_on() {
+            // The operator reports a missing storage in the cluster's status, which has its own check.
+            Some(name) => Wanted::Runs(change.backup_spec().storages.get(name)?),
+            None => Wanted::Gone,
+        };
+
+        let name = format!("{}-pitr", change.desired.name());
+        let id = reader.object_id("apps", "Deployment", &name);
+        let reading = reader.get(&id);
+        reader.watch_cached(&id);
+        history.collector_created_at = reading.found().and_then(|deployment| Meta::read(deployment).created);
+
+        let actual = match (&reading, expected) {
+            (Reading::Found(deployment), Wanted::Runs(_)) => {
+                let run = &mut history.collector_run;
+                let pod = collector::read_newest_pod(reader, change.desired, deployment, run, grace_end, self.now);
+                Collector::There(deployment, pod)
+            }
+            (Reading::Found(deployment), Wanted::Gone) => Collector::There(deployment, Newest::None),
+            (Reading::Absent(_), _) => Collector::Absent,
+            (Reading::Unread(error), _) => Collector::Unread(error),
+        };
+        let check = verify::collector(&name, expected, &actual);
+
+        if let Wanted::Runs(storage) = expected
+            && check.outcome == Outcome::Passed
+            && change.is_planned_binlog_move()
+        {
+            let keys = self.bucket.list_binlog_keys(reader, storage, self.now);
+            let backups = history.backups.as_deref().unwrap_or_default();
+            return Some(verify::check_binlog_coverage(
+                check,
+                storage,
+                keys,
+                backups,
+                &change.proof_criteria(),
+                self.now,
+            ));
+        }
+
+        Some(check)
+    }
+
+    fn check_backup(
+        &self,
+        reader: &PollReader<'_>,
+        followed: &Followed,
+        history: &mut PollHistory,
+        result: &mut PollResult,
+    ) {
+        result.verdict.add(verify::backup(followed, self.now));
+        result.backup_progress = backup::progress_message(followed);
+
+        if let Followed::There(backup, _) = followed {
+            history.followed_backup = Some(backup.meta.name.clone());
+            result.backup = Some(backup::report_line(backup));
+
+            if result.verdict.goes_on() && backup.state.is_over() {
+                self.check_stored_data(reader, backup, &mut result.verdict);
+            }
+        }
+    }
+
+    /// Checks two things that `Succeeded` does not prove: the backup is at the location in Git, and its objects exist.
+    fn check_stored_data(&self, reader: &PollReader<'_>, backup: &BackupObject, verdict: &mut Verdict) {
+        let Some(storage) = self.git.desired.cluster.backup.storages.get(&backup.storage) else {
+            let message =
+                format!("Git has no storage `{}`, so the location of the backup is not known", backup.storage);
+            verdict.add(Check::failed(CheckName::Place, message));
+            return;
+        };
+
+        verdict.add(verify::place(backup, storage));
+        if verdict.goes_on() {
+            let objects = self.bucket.count_backup_objects(reader, backup, storage, self.now);
+            verdict.checks.extend(verify::objects(&objects));
+        }
+    }
+}

@@ -1,0 +1,132 @@
+//! Reads the Kubernetes API during one poll of `verify`. Each read has its own result, so one missing permission does
+//! not hide the other objects. The reader also collects the objects to watch and the errors that call for a retry.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::kubernetes::{Cluster, How, Listing, LogRequest, Run, Wanted, Watched};
+use crate::model::live::{Live, Reading, Reason, Trouble};
+use crate::model::object::{ObjectId, PXC_GROUP};
+use crate::model::observed::PodState;
+use crate::verify::{FailingPod, PodHealth, explain_crash};
+
+const LOG_TAIL_LINES: u64 = 4000;
+const MAX_LOG_BYTES: usize = 1 << 20;
+
+pub(super) struct PollReader<'a> {
+    pub(super) client: &'a Cluster,
+    /// The namespace of the database cluster.
+    pub(super) namespace: &'a str,
+    /// The objects that were read so far.
+    pub(super) cache: Live,
+    /// The objects whose change should start the next poll.
+    pub(super) watched: Vec<Watched>,
+    recorded_error: Option<Trouble>,
+}
+
+impl<'a> PollReader<'a> {
+    pub(super) fn new(client: &'a Cluster, namespace: &'a str) -> Self {
+        Self { client, namespace, cache: Live::default(), watched: Vec::new(), recorded_error: None }
+    }
+
+    /// Returns the id of an object with API version `v1` in the cluster's namespace.
+    pub(super) fn object_id(&self, group: &str, kind: &str, name: &str) -> ObjectId {
+        ObjectId::within((group, "v1", kind), (self.namespace, name))
+    }
+
+    /// Reads the objects that are not in the cache yet.
+    pub(super) fn load(&mut self, ids: impl IntoIterator<Item = ObjectId>, mode: How) {
+        let uncached: BTreeSet<ObjectId> = ids.into_iter().filter(|id| !self.cache.objects.contains_key(id)).collect();
+        let requests: Vec<Wanted> = uncached.into_iter().map(|id| Wanted { id, how: mode }).collect();
+        self.cache.objects.extend(self.client.read(&requests));
+    }
+
+    pub(super) fn get(&mut self, id: &ObjectId) -> Reading {
+        self.load([id.clone()], How::Whole);
+        self.cache.objects[id].clone()
+    }
+
+    /// Reads an object without using or updating the cache.
+    pub(super) fn get_uncached(&self, id: &ObjectId) -> Reading {
+        Self::new(self.client, self.namespace).get(id)
+    }
+
+    /// Lists the objects of one of the operator's kinds.
+    pub(super) fn list_custom_resources(&mut self, kind: &str) -> Result<Vec<Value>, Trouble> {
+        let listing = Listing::within((PXC_GROUP, "v1", kind), self.namespace);
+        self.client.list(&listing).inspect_err(|error| self.record_error(error))
+    }
+
+    /// Lists the pods that match a label selector, newest first.
+    pub(super) fn list_pods(&self, selector: String) -> Result<Vec<PodState>, Trouble> {
+        let listing = Listing { selector: Some(selector), ..Listing::within(("", "v1", "Pod"), self.namespace) };
+        let mut pods: Vec<PodState> = self.client.list(&listing)?.iter().map(PodState::read).collect();
+        pods.sort_by_key(|pod| Reverse(pod.meta.created));
+        Ok(pods)
+    }
+
+    pub(super) fn read_log_tail(&self, pod: &PodState, container: &str, run: Run) -> Result<Vec<u8>, Trouble> {
+        self.client.log(&LogRequest {
+            namespace: pod.meta.namespace.clone(),
+            pod: pod.meta.name.clone(),
+            container: container.to_owned(),
+            run,
+            tail_lines: Some(LOG_TAIL_LINES),
+            limit_bytes: MAX_LOG_BYTES,
+        })
+    }
+
+    /// Returns why a pod is failing, or `None` if it looks healthy.
+    pub(super) fn read_pod_failure(&self, pod: &PodState, container: &str) -> Option<FailingPod> {
+        match PodHealth::from_status(pod, container) {
+            PodHealth::Healthy => None,
+            PodHealth::CannotStart(failure) => Some(failure),
+            PodHealth::Crashed { is_restarting: true } => Some(self.read_crash(pod, container, Run::Previous)),
+            PodHealth::Crashed { is_restarting: false } => Some(self.read_crash(pod, container, Run::Current)),
+        }
+    }
+
+    pub(super) fn read_crash(&self, pod: &PodState, container: &str, run: Run) -> FailingPod {
+        explain_crash(pod, container, run == Run::Previous, self.read_log_tail(pod, container, run))
+    }
+
+    pub(super) fn watch(&mut self, id: &ObjectId, object: &Value) {
+        self.watched.extend(Watched::of(id, object));
+    }
+
+    /// Watches an object of the cache, if it exists.
+    pub(super) fn watch_cached(&mut self, id: &ObjectId) {
+        if let Some(Reading::Found(object)) = self.cache.objects.get(id) {
+            self.watched.extend(Watched::of(id, object));
+        }
+    }
+
+    /// Keeps the first transient error, so that the poll is repeated. Errors of cached reads count automatically.
+    pub(super) fn record_error(&mut self, error: &Trouble) {
+        if is_transient(error) && self.recorded_error.is_none() {
+            self.recorded_error = Some(error.clone());
+        }
+    }
+
+    pub(super) fn first_transient_error(&self) -> Option<&Trouble> {
+        self.recorded_error.as_ref().or_else(|| self.cache.objects.values().find_map(transient_error))
+    }
+
+    /// Returns whether the API server responded to any cached read, even with "forbidden".
+    pub(super) fn has_response(&self) -> bool {
+        self.cache.objects.values().any(|reading| transient_error(reading).is_none())
+    }
+}
+
+pub(super) fn is_transient(error: &Trouble) -> bool {
+    matches!(error.reason, Reason::Unreachable | Reason::TimedOut | Reason::CannotTell)
+}
+
+fn transient_error(reading: &Reading) -> Option<&Trouble> {
+    match reading {
+        Reading::Unread(error) if is_transient(error) => Some(error),
+        _ => None,
+    }
+}

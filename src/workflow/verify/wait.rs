@@ -1,0 +1,117 @@
+//! Decides whether and when `verify` polls again. Pauses grow exponentially, and a change of a watched object ends a
+//! pause early. A short outage of the API server does not end the wait.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use super::poll::PollResult;
+use crate::kubernetes::Cluster;
+use crate::redact;
+use crate::verify::{CheckName, Outcome};
+
+/// The time limit for one poll, one build or the first fetch.
+pub(crate) const STEP_TIMEOUT: Duration = Duration::from_mins(1);
+/// A poll gets this long even at the end of the run, so that a slow API server can respond once.
+const MIN_POLL_TIMEOUT: Duration = Duration::from_secs(10);
+/// Fetches after the first transfer only new commits, so they get less time.
+const MAX_REFETCH_TIMEOUT: Duration = Duration::from_secs(15);
+const MIN_REFETCH_TIMEOUT: Duration = Duration::from_secs(1);
+
+const FIRST_PAUSE: Duration = Duration::from_secs(1);
+/// Changes of objects that are not watched, such as pods and Flux sources, are noticed within this time.
+const MAX_PAUSE: Duration = Duration::from_secs(15);
+/// Limits the polling rate if a watched object changes constantly.
+const MIN_PAUSE: Duration = Duration::from_millis(250);
+
+/// How long to keep retrying an API server that has responded before.
+const MAX_API_OUTAGE: Duration = Duration::from_mins(3);
+
+pub(super) struct PollTimer {
+    started: Instant,
+    /// The wall-clock time at `started`.
+    started_at: Timestamp,
+    timeout: Duration,
+    backoff: Duration,
+    /// The time of the last poll without transient errors, or else of the API server's first response.
+    last_contact: Option<Instant>,
+}
+
+impl PollTimer {
+    pub(super) fn start(now: Timestamp, timeout: Duration) -> Self {
+        Self { started: Instant::now(), started_at: now, timeout, backoff: FIRST_PAUSE, last_contact: None }
+    }
+
+    pub(super) fn now(&self) -> Timestamp {
+        self.started_at + self.started.elapsed()
+    }
+
+    pub(super) fn poll_timeout(&self) -> Duration {
+        self.remaining().clamp(MIN_POLL_TIMEOUT, STEP_TIMEOUT)
+    }
+
+    pub(super) fn fetch_timeout(&self) -> Duration {
+        self.remaining().clamp(MIN_REFETCH_TIMEOUT, MAX_REFETCH_TIMEOUT)
+    }
+
+    fn remaining(&self) -> Duration {
+        self.timeout.saturating_sub(self.started.elapsed())
+    }
+
+    /// Returns the pause before the next poll, or `None` if the verdict is final or the time is up.
+    pub(super) fn next_pause(&mut self, result: &PollResult, is_fetching: bool) -> Option<Duration> {
+        let is_first_response = result.has_response && self.last_contact.is_none();
+        if result.transient_error.is_none() || is_first_response {
+            self.last_contact = Some(Instant::now());
+        }
+
+        let remaining = self.remaining();
+        if remaining.is_zero() || !self.can_verdict_change(result, is_fetching) {
+            return None;
+        }
+
+        let pause = self.backoff.min(remaining);
+        self.backoff = (self.backoff * 3 / 2).min(MAX_PAUSE);
+        Some(pause)
+    }
+
+    fn can_verdict_change(&self, result: &PollResult, is_fetching: bool) -> bool {
+        let awaits_merge =
+            result.verdict.check(CheckName::Merged).is_some_and(|check| check.outcome == Outcome::Waiting);
+
+        match result.verdict.outcome() {
+            Outcome::Failed | Outcome::Passed => false,
+            // A merge on the forge only becomes visible through a fetch.
+            Outcome::Waiting => is_fetching || !awaits_merge,
+            Outcome::CannotTell => {
+                result.transient_error.is_some()
+                    && self.last_contact.is_some_and(|time| time.elapsed() < MAX_API_OUTAGE)
+            }
+        }
+    }
+
+    pub(super) fn reset_backoff(&mut self) {
+        self.backoff = FIRST_PAUSE;
+    }
+}
+
+/// Waits until a watched object changes or the pause is over. Without permission to watch, it waits the whole pause.
+pub(super) fn wait_for_change(client: &Cluster, result: &PollResult, pause: Duration) {
+    // With nothing to watch, the first call only sleeps.
+    let minimum = MIN_PAUSE.min(pause);
+    client.changed(&[], minimum);
+    client.changed(&result.watched, pause.saturating_sub(minimum));
+}
+
+/// Describes the first waiting check, or else the error that is being retried.
+pub(super) fn progress_message(result: &PollResult) -> Option<String> {
+    let message = match result.verdict.checks.iter().find(|check| check.outcome == Outcome::Waiting) {
+        Some(check) if check.name == CheckName::Backup => {
+            result.backup_progress.as_ref().unwrap_or(&check.fact).clone()
+        }
+        Some(check) => format!("{}: {}", check.name.word(), check.fact),
+        None => format!("asking again: {}", result.transient_error.as_ref()?.fact),
+    };
+
+    Some(redact::text(&message))
+}

@@ -1,0 +1,229 @@
+//! Withdraws a proposal: deletes its local and remote branch and closes its pull request.
+//! A merged stage is refused, and so is a branch with commits that leeward did not write.
+
+use std::time::Duration;
+
+use super::RepositoryOptions;
+use super::errors::outside;
+use super::forges::{connect, project, pull_line};
+use super::incidents::{Branches, IncidentStages, branch_name, read_branches};
+use crate::failure::{Failure, refused};
+use crate::forge::{self, Did, Kept, Marker, State};
+use crate::git::{Base, Remote, Repository, Withdrawn};
+use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
+use crate::model::git_address::GitAddress;
+use crate::model::incident::Stage;
+use crate::model::name::{IncidentId, nearest};
+use crate::redact;
+use crate::report::{RemoteLine, Removal, WithdrawalReport};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
+
+pub(crate) struct WithdrawRequest {
+    pub(crate) repository: RepositoryOptions,
+    pub(crate) incident: IncidentId,
+    /// `None` selects the only proposed stage.
+    pub(crate) stage: Option<Stage>,
+    /// `None` selects the default remote.
+    pub(crate) remote: Option<String>,
+    /// `None` detects the forge from the remote's address.
+    pub(crate) forge: Option<forge::Kind>,
+    /// The time limit for each call of Git and of the forge.
+    pub(crate) timeout: Duration,
+}
+
+pub(crate) struct WithdrawOutcome {
+    pub(crate) report: WithdrawalReport,
+    /// Set if the remote branch or the pull request remains.
+    pub(crate) failure: Option<Failure>,
+    pub(crate) notes: Vec<String>,
+}
+
+pub(crate) fn withdraw(request: &WithdrawRequest) -> anyhow::Result<WithdrawOutcome> {
+    let repository = Repository::open(&request.repository.path)?;
+    let remote = fetch_remote(&repository, request)?;
+    let base = repository.base(request.repository.base.as_deref())?;
+
+    // An unreadable branch is no error here, because deleting it fails later and names the commit that broke it.
+    let branches = read_branches(&repository, &base, None)?;
+    let stages = IncidentStages::read(&repository, &base, &branches, request.incident.as_str())?;
+
+    Withdrawal { request, repository: &repository, remote, base, branches, stages }.run()
+}
+
+/// Fetches from the remote and returns it. Returns `None` for a repository without remotes.
+fn fetch_remote<'a>(repository: &'a Repository, request: &WithdrawRequest) -> anyhow::Result<Option<Remote<'a>>> {
+    if request.remote.is_none() && repository.remotes()?.is_empty() {
+        return Ok(None);
+    }
+
+    let remote = repository.remote_for(request.remote.as_deref(), request.timeout)?;
+    remote.freshen(request.repository.base.as_deref().map(|base| remote.bare(base)))?;
+    Ok(Some(remote))
+}
+
+/// A request together with the state of Git before anything is deleted.
+struct Withdrawal<'a> {
+    request: &'a WithdrawRequest,
+    repository: &'a Repository,
+    remote: Option<Remote<'a>>,
+    base: Base,
+    branches: Branches,
+    stages: IncidentStages,
+}
+
+impl Withdrawal<'_> {
+    fn run(&self) -> anyhow::Result<WithdrawOutcome> {
+        let stage = self.select_stage()?;
+        let branch = branch_name(self.request.incident.as_str(), stage);
+        let deleted = self.repository.withdraw(&branch, &self.base.name, self.remote.as_ref())?;
+
+        let mut notes = Vec::new();
+        let (pull_request, forge_failure) = match self.close_pull_request(&branch, stage, &deleted, &mut notes) {
+            Ok(pull_request) => (pull_request, None),
+            Err(error) => (None, Some(outside(&error))),
+        };
+
+        let was_closed = pull_request.as_ref().is_some_and(|result| result.did == Did::Closed);
+        let was_withdrawn = deleted.here.is_some() || deleted.there.is_some() || was_closed;
+        if !was_withdrawn
+            && self.request.stage.is_none()
+            && let Some(merged) = &self.stages.latest_merged
+        {
+            return Err(self.already_merged_error(merged.stage).into());
+        }
+
+        // Either the id is mistyped or the proposal is already gone. Listing the open incidents helps in both cases.
+        let found_nothing = !was_withdrawn && deleted.failure.is_none() && forge_failure.is_none();
+        let open_ids = if found_nothing { self.open_incident_ids() } else { Vec::new() };
+        let needs_new_plan = stage == Stage::Protect && was_withdrawn && forge_failure.is_none();
+
+        let report = WithdrawalReport {
+            incident: self.request.incident.to_string(),
+            stage,
+            branch,
+            commit: deleted.there.as_ref().or(deleted.here.as_ref()).map(|commit| commit.id.clone()),
+            local: if deleted.here.is_some() { Removal::Removed } else { Removal::Absent },
+            remote: self.remote.as_ref().map(|remote| remote_line(remote, &deleted)),
+            pull_request: pull_request.map(|result| pull_line(&result.pull, result.did)),
+            next: Some(self.suggest_next(open_ids.first(), needs_new_plan)),
+            open: open_ids,
+        };
+
+        let mut failures = deleted.failure.into_iter().chain(forge_failure);
+        let failure = failures.next();
+        notes.extend(failures.map(|failure| failure.fact));
+        Ok(WithdrawOutcome { report, failure, notes })
+    }
+
+    fn select_stage(&self) -> Result<Stage, Failure> {
+        match (self.request.stage, self.stages.proposed.as_slice()) {
+            (Some(stage), proposed) if proposed.contains(&stage) || !self.stages.is_merged(stage) => Ok(stage),
+            (Some(stage), _) => Err(self.already_merged_error(stage)),
+            (None, [only]) => Ok(*only),
+            // A pull request or an unreadable branch may still exist.
+            (None, []) => {
+                let first_unmerged = Stage::ALL.into_iter().find(|stage| !self.stages.is_merged(*stage));
+                first_unmerged.ok_or_else(|| self.already_merged_error(Stage::Cleanup))
+            }
+            (None, [.., latest]) => {
+                let message = format!("several stages of `{}` are proposed", self.request.incident);
+                Err(refused(message).hint(Hint::flag("--stage", latest.word())))
+            }
+        }
+    }
+
+    fn already_merged_error(&self, stage: Stage) -> Failure {
+        let message =
+            format!("stage {} of `{}` is merged into {}", stage.word(), self.request.incident, self.base.name);
+        let undo = self.stages.latest_merged.as_ref().map(|incident| {
+            let state = IncidentState::new(incident, incident.pitr.was_enabled);
+            lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown))
+        });
+
+        if let Some(Undo::Failback(_)) = undo {
+            refused(format!("{message}: only another proposal takes it back"))
+                .hint(self.command_for_incident(Subcommand::Propose).flag("--stage", Stage::Failback.word()))
+        } else {
+            refused(format!("{message}: there is nothing to withdraw"))
+                .hint(self.command_for_incident(Subcommand::Status))
+        }
+    }
+
+    fn close_pull_request(
+        &self,
+        branch: &str,
+        stage: Stage,
+        deleted: &Withdrawn,
+        notes: &mut Vec<String>,
+    ) -> anyhow::Result<Option<Kept>> {
+        // A remote that is a local path has no pull requests.
+        let Some(remote) = self.remote.as_ref().filter(|remote| GitAddress::parse(remote.url()).is_some()) else {
+            return Ok(None);
+        };
+
+        let timeout = self.request.timeout.as_secs();
+        let forge = match project(remote, self.request.forge).and_then(|project| connect(project, timeout)) {
+            Ok(forge) => forge,
+            // A branch that is not on the remote usually has no pull request either.
+            Err(error) if deleted.there.is_none() && deleted.failure.is_none() => {
+                notes.push(format!("pull requests of `{branch}` were not looked for: {}", error.fact));
+                return Ok(None);
+            }
+            Err(error) => return Err(error.into()),
+        };
+
+        let marker = Marker::new(&self.request.incident, stage);
+        let Some(result) = forge.close(branch, remote.bare(&self.base.name), &marker)? else { return Ok(None) };
+        if deleted.there.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
+            let message = format!("the pull request of `{branch}` was merged in the meantime");
+            return Err(refused(message).hint(self.command_for_incident(Subcommand::Status)).into());
+        }
+
+        Ok(Some(result))
+    }
+
+    fn was_merged_since_fetch(&self, state: &State) -> anyhow::Result<bool> {
+        Ok(match state {
+            State::Merged { commit: Some(commit) } => !self.repository.has_below(&self.base.commit, commit)?,
+            State::Merged { commit: None } => true,
+            State::Open | State::Draft | State::Closed => false,
+        })
+    }
+
+    /// Returns the incidents that have an unmerged branch, starting with the id most similar to the requested one.
+    fn open_incident_ids(&self) -> Vec<String> {
+        let mut ids: Vec<&str> = self.branches.open_incident_ids().into_iter().collect();
+        let most_similar = nearest(self.request.incident.as_str(), ids.iter().copied());
+        ids.sort_by_key(|id| Some(*id) != most_similar);
+        ids.into_iter().map(str::to_owned).collect()
+    }
+
+    fn suggest_next(&self, similar_id: Option<&String>, needs_new_plan: bool) -> Hint {
+        let command = match (similar_id, &self.stages.failed_storage) {
+            (Some(id), _) => SuggestedCommand::leeward(Subcommand::Withdraw)
+                .operand(id)
+                .optional_flag("--remote", self.request.remote.as_ref()),
+            // Backups still go to the failed storage.
+            (None, Some(storage)) if needs_new_plan => {
+                SuggestedCommand::leeward(Subcommand::Plan).flag("--storage", storage)
+            }
+            (None, _) => SuggestedCommand::leeward(Subcommand::Status),
+        };
+
+        Hint::from(self.request.repository.apply_to(command)).redacted(redact::text)
+    }
+
+    fn command_for_incident(&self, subcommand: Subcommand) -> SuggestedCommand {
+        SuggestedCommand::leeward(subcommand).flag("--incident", &self.request.incident)
+    }
+}
+
+fn remote_line(remote: &Remote<'_>, deleted: &Withdrawn) -> RemoteLine {
+    let branch = match (&deleted.there, &deleted.failure) {
+        (Some(_), _) => Removal::Removed,
+        (None, Some(_)) => Removal::Left,
+        (None, None) => Removal::Absent,
+    };
+
+    RemoteLine { name: remote.name().to_owned(), branch }
+}
