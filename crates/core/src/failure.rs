@@ -50,6 +50,15 @@ impl Failure {
         self.hint = Some(hint.into());
         self
     }
+
+    /// Sets the hint if there is one.
+    #[must_use]
+    pub fn optional_hint(self, hint: Option<impl Into<Hint>>) -> Self {
+        match hint {
+            Some(hint) => self.hint(hint),
+            None => self,
+        }
+    }
 }
 
 pub fn refused(fact: impl Into<String>) -> Failure {

@@ -12,7 +12,7 @@ use super::observed::{BACKUPS, Observed};
 use super::suspect::Suspect;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
-use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 
 /// The waiting reasons of a container whose image cannot be pulled.
 const IMAGE_PULL_ERRORS: [&str; 2] = ["ErrImagePull", "ImagePullBackOff"];
@@ -52,8 +52,7 @@ fn check_lease(
             "no backup starts: the backup lock `{}` is held by `{}`, a Backup that no longer exists",
             lease.meta.name, lease.holder
         );
-        return is_held
-            .then(|| with_optional_hint(Finding::warn("lease-leaked", message), lease.freed(&observed.namespace)));
+        return is_held.then(|| Finding::warn("lease-leaked", message).optional_hint(lease.freed(&observed.namespace)));
     };
     if backup.state.is_over() {
         return None;
@@ -77,7 +76,7 @@ fn check_lease(
         }
         _ => None,
     };
-    Some(with_optional_hint(finding, hint))
+    Some(finding.optional_hint(hint))
 }
 
 /// Returns the name of the container's image if it is a `MinIO` image on Docker Hub that cannot be pulled.
@@ -197,11 +196,4 @@ fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Find
 
 fn probe_command() -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Diagnose).flag("--probe", placeholder("URL"))
-}
-
-fn with_optional_hint(finding: Finding, hint: Option<impl Into<Hint>>) -> Finding {
-    match hint {
-        Some(hint) => finding.hint(hint),
-        None => finding,
-    }
 }

@@ -1,4 +1,4 @@
-//! The evidence in a live cluster object for the root that it was applied from: its backup locations and its controller.
+//! Works out which root a live cluster object was applied from, by its backup locations and its GitOps controller.
 
 use std::cmp::Ordering;
 use std::collections::BTreeSet;
@@ -13,12 +13,12 @@ use crate::preview::is_elsewhere;
 
 /// The properties in Git that can distinguish two clusters with the same name.
 #[derive(Debug, Default)]
-pub(super) struct Fingerprint {
+pub(super) struct ClusterFingerprint {
     locations: BTreeSet<String>,
     pub(super) owners: Vec<Owner>,
 }
 
-impl Fingerprint {
+impl ClusterFingerprint {
     pub(super) fn new(root: &Root, cluster: &Cluster) -> Self {
         Self { locations: locations(&cluster.backup), owners: root.owners().cloned().collect() }
     }
@@ -32,38 +32,38 @@ enum Ownership {
     Confirmed,
 }
 
-pub(super) struct Evidence<'a> {
+pub(super) struct IdentityEvidence<'a> {
     facts: ServerFacts<'a>,
     locations: BTreeSet<String>,
 }
 
-impl<'a> Evidence<'a> {
+impl<'a> IdentityEvidence<'a> {
     pub(super) fn new(facts: ServerFacts<'a>) -> Self {
         let locations = facts.cluster.backup().as_ref().map(locations).unwrap_or_default();
         Self { facts, locations }
     }
 
     /// Returns `Greater` if the live object is `first`, `Less` if it is `second`, and `Equal` if it could be either.
-    pub(super) fn compare(&self, first: &Fingerprint, second: &Fingerprint) -> Ordering {
+    pub(super) fn compare(&self, first: &ClusterFingerprint, second: &ClusterFingerprint) -> Ordering {
         let by_location =
             self.has_distinctive_location(first, second).cmp(&self.has_distinctive_location(second, first));
         by_location.then_with(|| self.ownership(first).cmp(&self.ownership(second)))
     }
 
-    pub(super) fn has_all_locations(&self, cluster: &Fingerprint) -> bool {
+    pub(super) fn has_all_locations(&self, cluster: &ClusterFingerprint) -> bool {
         cluster.locations.is_subset(&self.locations)
     }
 
-    pub(super) fn is_applied_from(&self, cluster: &Fingerprint) -> bool {
+    pub(super) fn is_applied_from(&self, cluster: &ClusterFingerprint) -> bool {
         self.ownership(cluster) == Ownership::Confirmed
     }
 
     /// Returns whether the live object has a location that `cluster` has and `other` lacks.
-    fn has_distinctive_location(&self, cluster: &Fingerprint, other: &Fingerprint) -> bool {
+    fn has_distinctive_location(&self, cluster: &ClusterFingerprint, other: &ClusterFingerprint) -> bool {
         cluster.locations.difference(&other.locations).any(|location| self.locations.contains(location))
     }
 
-    fn ownership(&self, cluster: &Fingerprint) -> Ownership {
+    fn ownership(&self, cluster: &ClusterFingerprint) -> Ownership {
         cluster.owners.iter().map(|owner| self.ownership_by(owner)).max().unwrap_or(Ownership::Unknown)
     }
 

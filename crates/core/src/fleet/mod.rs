@@ -16,15 +16,15 @@ use crate::model::config::Config;
 use crate::model::live::Reading;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::ClusterState;
-use crate::model::shell::quoted;
-use evidence::{Evidence, Fingerprint};
+use crate::suggestion::Hint;
+use evidence::{ClusterFingerprint, IdentityEvidence};
 
 /// All clusters that one revision of a repository deploys.
 #[derive(Debug, Default)]
 pub struct Fleet {
     config: Config,
     /// The clusters, grouped by `metadata.name`.
-    by_name: BTreeMap<String, BTreeMap<ClusterId, Fingerprint>>,
+    by_name: BTreeMap<String, BTreeMap<ClusterId, ClusterFingerprint>>,
     /// Whether a root could not be built. It may hold a cluster of any name.
     is_incomplete: bool,
 }
@@ -41,6 +41,7 @@ pub struct ServerFacts<'a> {
 
 /// The reason why a live object does not count for a cluster of the repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: IdentityMismatch
 pub enum Mismatch {
     /// `leeward.yaml` gives the cluster this other context.
     OtherContext(String),
@@ -61,10 +62,10 @@ impl Mismatch {
     /// Returns the refusal to use `server` for the cluster `id`.
     pub fn to_failure(&self, id: &ClusterId, server: &str) -> Failure {
         let name = id.short();
-        let fact = match self {
+        let message = match self {
             Self::OtherContext(context) => {
-                let fact = format!("leeward.yaml says that `{id}` runs in context `{context}`, not in {server}");
-                return refused(fact).hint(format!("--context {}", quoted(context)));
+                let message = format!("leeward.yaml says that `{id}` runs in context `{context}`, not in {server}");
+                return refused(message).hint(Hint::flag("--context", context));
             }
             Self::OtherCluster(other) => format!("`{name}` in {server} is `{other}`, not `{id}`"),
             Self::Ambiguous(other) => format!("cannot tell whether `{name}` in {server} is `{id}` or `{other}`"),
@@ -73,7 +74,7 @@ impl Mismatch {
             }
         };
 
-        refused(fact).hint(context_hint(id))
+        refused(message).hint(context_hint(id))
     }
 }
 
@@ -93,7 +94,7 @@ impl Fleet {
     pub fn add_root(&mut self, root: &Root, clusters: &[Cluster]) {
         for cluster in clusters {
             let group = self.by_name.entry(cluster.id.name.clone()).or_default();
-            group.insert(cluster.id.clone(), Fingerprint::new(root, cluster));
+            group.insert(cluster.id.clone(), ClusterFingerprint::new(root, cluster));
         }
     }
 
@@ -112,19 +113,22 @@ impl Fleet {
 
     /// Returns whether another cluster of the repository has, or may have, the same namespace and name.
     pub fn has_name_clash(&self, id: &ClusterId) -> bool {
-        self.is_incomplete || self.same_named(id).next().is_some()
+        self.is_incomplete || self.clusters_with_same_name(id).next().is_some()
     }
 
     /// Returns the known clusters of other roots that have, or may have, the same namespace and name.
     pub fn name_clashes<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = &'a ClusterId> {
-        self.same_named(id).map(|(other, _)| other)
+        self.clusters_with_same_name(id).map(|(other, _)| other)
     }
 
     /// Returns the Flux and Argo CD objects that help to tell `id` from clusters with the same name.
     pub fn controller_objects(&self, id: &ClusterId) -> BTreeSet<ObjectId> {
-        let fingerprint = self.fingerprint(id).filter(|_| self.has_name_clash(id));
-        let owners = fingerprint.into_iter().flat_map(|fingerprint| &fingerprint.owners);
-        owners.map(|owner| Object::new(owner.manifest.clone()).id).collect()
+        let Some(fingerprint) = self.fingerprint(id) else { return BTreeSet::new() };
+        if !self.has_name_clash(id) {
+            return BTreeSet::new();
+        }
+
+        fingerprint.owners.iter().map(|owner| Object::new(owner.manifest.clone()).id).collect()
     }
 
     /// Checks that `leeward.yaml` does not give the cluster a context other than `context`.
@@ -141,15 +145,15 @@ impl Fleet {
     pub fn check_identity(&self, id: &ClusterId, facts: ServerFacts<'_>) -> Result<(), Mismatch> {
         self.check_context(id, facts.context)?;
 
-        let unbuilt = Fingerprint::default();
-        let own = self.fingerprint(id).unwrap_or(&unbuilt);
-        let evidence = Evidence::new(facts);
+        let unbuilt = ClusterFingerprint::default();
+        let fingerprint = self.fingerprint(id).unwrap_or(&unbuilt);
+        let evidence = IdentityEvidence::new(facts);
         let is_configured_here = |id| facts.context.is_some() && self.config.context(id) == facts.context;
         let is_configured = is_configured_here(id);
 
         let mut ambiguous = None;
-        for (other_id, other) in self.same_named(id) {
-            let preference = evidence.compare(own, other);
+        for (other_id, other) in self.clusters_with_same_name(id) {
+            let preference = evidence.compare(fingerprint, other);
             if preference.is_gt() {
                 continue;
             }
@@ -168,19 +172,26 @@ impl Fleet {
             return Err(Mismatch::Ambiguous(other.clone()));
         }
 
-        if !self.is_incomplete || is_configured || evidence.has_all_locations(own) || evidence.is_applied_from(own) {
+        if !self.is_incomplete
+            || is_configured
+            || evidence.has_all_locations(fingerprint)
+            || evidence.is_applied_from(fingerprint)
+        {
             Ok(())
         } else {
             Err(Mismatch::OtherStorages)
         }
     }
 
-    fn fingerprint(&self, id: &ClusterId) -> Option<&Fingerprint> {
+    fn fingerprint(&self, id: &ClusterId) -> Option<&ClusterFingerprint> {
         self.by_name.get(&id.name)?.get(id)
     }
 
     /// Returns the clusters of other roots that share the name and may share the namespace.
-    fn same_named<'a>(&'a self, id: &'a ClusterId) -> impl Iterator<Item = (&'a ClusterId, &'a Fingerprint)> {
+    fn clusters_with_same_name<'a>(
+        &'a self,
+        id: &'a ClusterId,
+    ) -> impl Iterator<Item = (&'a ClusterId, &'a ClusterFingerprint)> {
         let group = self.by_name.get(&id.name).into_iter().flatten();
         group.filter(move |(other, _)| {
             other.root != id.root && id.namespace.as_deref().is_none_or(|namespace| other.may_be_in(namespace))

@@ -1,5 +1,6 @@
-//! The backup block of a cluster as the operator reads it: storages, schedules, point-in-time recovery.
-//! Keeps the whole value of each part, so that nothing a user wrote is lost when a part is copied.
+//! The `spec.backup` block of a cluster: storages, schedules and point-in-time recovery (PITR).
+//!
+//! Each part also keeps its raw JSON in `value`, so copying it preserves the fields that leeward does not model.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +10,14 @@ use serde_json::Value;
 use super::location::{authority_of, endpoint_in};
 use crate::failure::{Failure, refused};
 
-/// The backup block, read.
+/// A parsed `spec.backup`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
+// RENAME: BackupSpec
 pub struct Backup {
-    /// The block as the build gives it.
+    /// The raw block.
     pub value: Value,
-    /// Storages by name.
     pub storages: BTreeMap<String, Storage>,
-    /// Schedules in order.
     pub schedules: Vec<Schedule>,
-    /// Point-in-time recovery.
     pub pitr: Pitr,
 }
 
@@ -32,32 +31,36 @@ pub struct Storage {
 /// An entry of `schedule`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Schedule {
-    /// Its name: what retention counts by (docs/operator.md 5, "retention trap").
+    /// Retention counts backups by this name, on whichever storage they are (docs/operator.md 5, "retention trap").
     pub name: String,
     /// The cron expression.
     pub cron: String,
-    /// The storage it writes to.
+    /// `storageName`.
     pub storage: String,
     pub value: Value,
 }
 
-/// The `pitr` block; one that is absent is off.
+/// The `pitr` block. A missing block means that PITR is off.
 #[derive(Debug, Clone, PartialEq, Serialize, Default)]
+// RENAME: PitrSpec
 pub struct Pitr {
     /// Whether binlogs are collected.
     pub enabled: bool,
-    /// The storage they go to.
+    /// The storage that receives the binlogs.
     pub storage: Option<String>,
     pub value: Value,
 }
 
 impl Backup {
-    /// Reads a backup block.
-    ///
-    /// # Errors
-    /// Refuses shapes that the CRD refuses, naming the field.
+    /// Parses `spec.backup`. Fails if a field has a type that the CRD rejects.
+    // RENAME: from_value
     pub fn read(value: &Value) -> Result<Self, Failure> {
-        Ok(Self { value: value.clone(), storages: storages(value)?, schedules: schedules(value)?, pitr: pitr(value)? })
+        Ok(Self {
+            value: value.clone(),
+            storages: parse_storages(value)?,
+            schedules: parse_schedules(value)?,
+            pitr: parse_pitr(value)?,
+        })
     }
 
     /// Returns a schedule by name.
@@ -70,25 +73,27 @@ impl Backup {
         self.schedules.iter().filter(move |schedule| schedule.storage == storage)
     }
 
-    /// Returns whether a schedule, or PITR that is on, writes to a storage.
+    /// Returns whether a schedule or the binlog collector writes to `storage`.
     pub fn uses(&self, storage: &str) -> bool {
         self.schedules_on(storage).next().is_some() || self.pitr_on() == Some(storage)
     }
 
-    /// Returns the storage of PITR where it is on.
+    /// Returns the storage for binlogs if PITR is enabled.
+    // RENAME: active_pitr_storage
     pub fn pitr_on(&self) -> Option<&str> {
-        self.pitr.storage.as_deref().filter(|_| self.pitr.enabled)
+        if self.pitr.enabled { self.pitr.storage.as_deref() } else { None }
     }
 
-    /// `allowParallel`, which the operator takes as true when absent (docs/operator.md 1).
+    /// Returns `allowParallel`, which defaults to true (docs/operator.md 1).
     pub fn allows_parallel(&self) -> bool {
         self.value.get("allowParallel").and_then(Value::as_bool).unwrap_or(true)
     }
 }
 
 impl Schedule {
-    /// Returns how many good backups it keeps (`None`: all), and whether data goes with a Backup object: by its `retention`, else
-    /// by the older `keep`.
+    /// Returns the number of successful backups to keep (`None` for all), and whether pruning also deletes their data.
+    /// `retention` takes precedence over the older `keep`.
+    // RENAME: retention
     pub fn keeps(&self) -> (Option<u64>, bool) {
         let retention = &self.value["retention"];
         let (count, deletes_data) = if retention.is_object() {
@@ -103,12 +108,12 @@ impl Schedule {
 }
 
 impl Pitr {
-    /// Returns whether `resources` ask for something, but neither `requests` nor `limits` for memory: the operator's
-    /// reconcile panics on it while binlogs are collected (docs/operator.md 1).
+    /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a memory limit.
+    /// This makes the operator panic, unless `resources` is empty (docs/operator.md 1).
     pub fn lacks_memory(&self) -> bool {
-        let parts = ["requests", "limits"].map(|part| self.value["resources"][part].as_object());
-        let set = || parts.into_iter().flatten().flatten().filter(|(_, value)| !value.is_null());
-        self.enabled && set().next().is_some() && set().all(|(resource, _)| resource != "memory")
+        let sections = ["requests", "limits"].map(|part| self.value["resources"][part].as_object());
+        let resources = || sections.into_iter().flatten().flatten().filter(|(_, value)| !value.is_null());
+        self.enabled && resources().next().is_some() && resources().all(|(resource, _)| resource != "memory")
     }
 }
 
@@ -118,7 +123,8 @@ impl Storage {
         self.value.get("type").and_then(Value::as_str).unwrap_or_default()
     }
 
-    /// Returns a text inside the `s3` or `azure` block.
+    /// Returns a non-empty string field of the `s3` or `azure` block.
+    // RENAME: string_field
     pub fn text(&self, field: &str) -> Option<&str> {
         self.value.get(self.kind())?.get(field)?.as_str().filter(|text| !text.is_empty())
     }
@@ -129,28 +135,30 @@ impl Storage {
         let url = self.text("endpointUrl");
         let bucket = self.text(if self.kind() == "azure" { "container" } else { "bucket" });
         let is_path_style = self.value.pointer("/s3/forcePathStyle") == Some(&Value::Bool(true));
-        let Some(url) = url.filter(|_| is_path_style) else { return (url, bucket) };
-        let start = url.find("://").map_or(0, |at| at + 3);
-        let end = url[start..].find('/').map_or(url.len(), |at| start + at);
-        let path = url[end..].trim_matches('/');
-        (Some(&url[..end]), if path.is_empty() { bucket } else { Some(path) })
+        let (Some(url), true) = (url, is_path_style) else { return (url, bucket) };
+
+        let host_start = url.find("://").map_or(0, |index| index + 3);
+        let path_start = url[host_start..].find('/').map_or(url.len(), |index| host_start + index);
+        let path = url[path_start..].trim_matches('/');
+        (Some(&url[..path_start]), if path.is_empty() { bucket } else { Some(path) })
     }
 
-    /// Returns the bucket or container alone.
+    /// Returns the bucket or container without a prefix.
     pub fn bucket(&self) -> Option<&str> {
         self.url_and_bucket().1?.trim_matches('/').split('/').next()
     }
 
-    /// Returns the bucket or container and the prefix, however the two are written.
+    /// Returns the bucket or container, and the prefix. The prefix can be in `bucket`, in `prefix` or split over both.
     pub fn bucket_and_prefix(&self) -> (String, String) {
-        let written = self.url_and_bucket().1.unwrap_or_default().trim_matches('/');
-        let (bucket, first) = written.split_once('/').unwrap_or((written, ""));
-        let parts = [first, self.text("prefix").unwrap_or_default()].map(|part| part.trim_matches('/'));
+        let bucket_path = self.url_and_bucket().1.unwrap_or_default().trim_matches('/');
+        let (bucket, inline_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
+        let parts = [inline_prefix, self.text("prefix").unwrap_or_default()].map(|part| part.trim_matches('/'));
         let prefix: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
         (bucket.to_owned(), prefix.join("/"))
     }
 
-    /// Returns the place this storage fails with: host and port of its endpoint, or itself where it has none.
+    /// Returns the canonical `host:port`, or `type:name` for a storage without a URL. Storages with the same endpoint
+    /// fail together.
     pub fn endpoint(&self) -> String {
         match (self.kind(), self.url_and_bucket().0) {
             ("s3", url) => endpoint_in(url.unwrap_or("https://s3.amazonaws.com"), self.text("region")),
@@ -159,7 +167,8 @@ impl Storage {
         }
     }
 
-    /// Returns `endpoint/bucket/prefix` or `endpoint/container/prefix`: where the bytes lie. `None` for a volume.
+    /// Returns `endpoint/bucket/prefix` or `endpoint/container/prefix`, or `None` for a volume.
+    // RENAME: location
     pub fn place(&self) -> Option<String> {
         let (bucket, prefix) = self.bucket_and_prefix();
         let slash = if prefix.is_empty() { "" } else { "/" };
@@ -174,7 +183,7 @@ impl Storage {
         }
     }
 
-    /// Returns [`Self::place`], unless it has a Flux variable whose value is not in Git.
+    /// Returns [`Self::location`], unless it has a Flux variable whose value is not in Git.
     pub fn resolved_location(&self) -> Option<String> {
         self.place().filter(|location| !location.contains("${"))
     }
@@ -184,7 +193,6 @@ impl Storage {
         self.value[self.kind()]["endpointUrl"].to_string().contains(['$', '{'])
     }
 
-    /// Returns the Secret with the keys.
     pub fn credentials_secret(&self) -> Option<&str> {
         self.text("credentialsSecret")
     }
@@ -195,32 +203,35 @@ impl Storage {
     }
 }
 
-fn storages(value: &Value) -> Result<BTreeMap<String, Storage>, Failure> {
-    let Some(entries) = present(value, "storages") else { return Ok(BTreeMap::new()) };
+fn parse_storages(value: &Value) -> Result<BTreeMap<String, Storage>, Failure> {
+    let Some(entries) = non_null_field(value, "storages") else { return Ok(BTreeMap::new()) };
     let entries = entries.as_object().ok_or_else(|| refused("`storages` of the backup block is not a mapping"))?;
     let storage =
         |(name, value): (&String, &Value)| (name.clone(), Storage { name: name.clone(), value: value.clone() });
     Ok(entries.iter().map(storage).collect())
 }
 
-/// Reads `schedule`.
-fn schedules(value: &Value) -> Result<Vec<Schedule>, Failure> {
-    let Some(entries) = present(value, "schedule") else { return Ok(Vec::new()) };
+fn parse_schedules(value: &Value) -> Result<Vec<Schedule>, Failure> {
+    let Some(entries) = non_null_field(value, "schedule") else { return Ok(Vec::new()) };
     let entries = entries.as_array().ok_or_else(|| refused("`schedule` of the backup block is not a list"))?;
-    entries.iter().enumerate().map(|(index, value)| schedule(index, value)).collect()
+    entries.iter().enumerate().map(|(index, value)| parse_schedule(index, value)).collect()
 }
 
-/// Reads one entry of `schedule`.
-fn schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
-    let text = |field: &str| {
+fn parse_schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
+    let required_string = |field: &str| {
         let text = value.get(field).and_then(Value::as_str).map(str::to_owned);
         text.ok_or_else(|| refused(format!("`schedule/{index}/{field}` of the backup block is missing or not a text")))
     };
-    Ok(Schedule { name: text("name")?, cron: text("schedule")?, storage: text("storageName")?, value: value.clone() })
+    Ok(Schedule {
+        name: required_string("name")?,
+        cron: required_string("schedule")?,
+        storage: required_string("storageName")?,
+        value: value.clone(),
+    })
 }
 
-fn pitr(value: &Value) -> Result<Pitr, Failure> {
-    let Some(value) = present(value, "pitr") else { return Ok(Pitr::default()) };
+fn parse_pitr(value: &Value) -> Result<Pitr, Failure> {
+    let Some(value) = non_null_field(value, "pitr") else { return Ok(Pitr::default()) };
     let enabled = match value.get("enabled") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(enabled)) => *enabled,
@@ -230,8 +241,7 @@ fn pitr(value: &Value) -> Result<Pitr, Failure> {
     Ok(Pitr { enabled, storage, value: value.clone() })
 }
 
-/// Returns a field that is there and not null.
-fn present<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
+fn non_null_field<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
     value.get(field).filter(|value| !value.is_null())
 }
 
@@ -242,8 +252,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_storage_has_one_place_however_it_is_written() {
-        let place = |s3: Value| Storage { name: "a".to_owned(), value: json!({"type": "s3", "s3": s3}) }.place();
+    fn all_spellings_of_a_storage_have_the_same_location() {
+        let location = |s3: Value| Storage { name: "a".to_owned(), value: json!({"type": "s3", "s3": s3}) }.place();
         let minio = "https://minio.a.example";
         for s3 in [
             json!({"endpointUrl": minio, "bucket": "b/c1"}),
@@ -252,18 +262,18 @@ mod tests {
             json!({"endpointUrl": format!("{minio}/b"), "forcePathStyle": true, "bucket": "ignored", "prefix": "c1"}),
             json!({"endpointUrl": minio, "forcePathStyle": true, "bucket": "b/c1"}),
         ] {
-            assert_eq!(place(s3.clone()).as_deref(), Some("minio.a.example:443/b/c1"), "{s3}");
+            assert_eq!(location(s3.clone()).as_deref(), Some("minio.a.example:443/b/c1"), "{s3}");
         }
         let amazon = json!({"bucket": "b", "region": "eu-west-1"});
         let mut global = amazon.clone();
         global["endpointUrl"] = json!("https://s3.amazonaws.com");
-        assert_eq!(place(amazon), place(global));
-        assert_eq!(place(json!({"endpointUrl": minio})), None);
+        assert_eq!(location(amazon), location(global));
+        assert_eq!(location(json!({"endpointUrl": minio})), None);
     }
 
     #[test]
     fn retention_is_read_as_the_operator_reads_it() {
-        for (value, keeps) in [
+        for (value, expected) in [
             (json!({"keep": 3}), (Some(3), true)),
             (json!({"keep": 3, "retention": {"type": "count", "count": 5}}), (Some(5), true)),
             (json!({"retention": {"count": 5, "deleteFromStorage": false}}), (Some(5), false)),
@@ -272,7 +282,7 @@ mod tests {
             (json!({}), (None, false)),
         ] {
             let [name, cron, storage] = ["daily", "0 3 * * *", "a"].map(str::to_owned);
-            assert_eq!(Schedule { name, cron, storage, value: value.clone() }.keeps(), keeps, "{value}");
+            assert_eq!(Schedule { name, cron, storage, value: value.clone() }.keeps(), expected, "{value}");
         }
     }
 }

@@ -1,5 +1,4 @@
-//! Clusters: one `PerconaXtraDBCluster` in one root, and the carrier that holds its backup block in Git.
-//! Must not assume that the carrier is the CR itself: it is an object and a pointer.
+//! A `PerconaXtraDBCluster` as Git declares it in one root, which is a kustomization that is deployed by itself.
 
 use std::fmt;
 
@@ -7,7 +6,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::backup::Backup;
-use super::binlog::{BinlogExpiry, is_57};
+use super::binlog::{BinlogExpiry, is_mysql_57_image};
 use super::name::object_name;
 use super::object::{Object, ObjectId};
 use super::path::RepoPath;
@@ -18,27 +17,29 @@ use crate::failure::Failure;
 /// The root stands for the site. [`crate::fleet::Fleet`] decides which API server that is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct ClusterId {
-    /// The root it is deployed by.
+    /// The root that deploys the cluster.
     pub root: RepoPath,
-    /// Its namespace: from the build, else from the object that deploys the root.
+    /// The namespace from the build, or else from the Flux or Argo CD object that deploys the root.
     pub namespace: Option<String>,
     pub name: String,
 }
 
 impl ClusterId {
-    /// Returns `namespace/name`, the namespace as `-` where it is not known.
+    /// Returns `namespace/name`, with `-` for an unknown namespace.
+    // RENAME: namespaced_name
     pub fn short(&self) -> String {
         format!("{}/{}", self.namespace.as_deref().unwrap_or("-"), self.name)
     }
 
     /// Returns whether the cluster is in `namespace`, or Git does not say where it is.
     pub fn may_be_in(&self, namespace: &str) -> bool {
-        self.namespace.as_deref().is_none_or(|own| own == namespace)
+        self.namespace.as_deref().is_none_or(|known| known == namespace)
     }
 
-    /// Returns whether `[ROOT:][NAMESPACE/]NAME` names it.
-    pub fn is_named(&self, text: &str) -> bool {
-        let (root, rest) = text.split_once(':').map_or((None, text), |(root, rest)| (Some(root), rest));
+    /// Returns whether `selector`, in the form `[ROOT:][NAMESPACE/]NAME`, matches this cluster.
+    // RENAME: matches_selector
+    pub fn is_named(&self, selector: &str) -> bool {
+        let (root, rest) = selector.split_once(':').map_or((None, selector), |(root, rest)| (Some(root), rest));
         let (namespace, name) = rest.split_once('/').map_or((None, rest), |(namespace, name)| (Some(namespace), name));
         self.name == name
             && root.is_none_or(|root| RepoPath::parse(root).is_ok_and(|root| root == self.root))
@@ -52,60 +53,56 @@ impl fmt::Display for ClusterId {
     }
 }
 
-/// The object in Git that holds a cluster's backup block, and where in it.
+/// The object in Git that holds a cluster's backup settings. Callers must not assume that it is the cluster object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// RENAME: BackupSource
 pub struct Carrier {
-    /// The object as built.
     pub object: ObjectId,
-    /// JSON pointer of the backup block in it.
+    /// The JSON pointer to the backup settings in the object.
     pub block: String,
 }
 
-/// A cluster as one build gives it.
+/// A cluster in the output of a build.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Cluster {
-    /// Its identity.
     pub id: ClusterId,
-    /// What holds its backup block.
+    #[serde(rename = "carrier")]
+    // RENAME: backup_source
     pub carrier: Carrier,
     /// `spec.crVersion`.
     pub cr_version: Option<String>,
-    /// The image of the init containers, where the cluster names one.
+    /// The image of the init containers, if the cluster sets one.
     pub init_image: Option<String>,
     /// `spec.pause`.
     pub is_paused: bool,
-    /// How long its nodes keep binlogs.
     pub binlog_expiry: BinlogExpiry,
-    /// Whether its image is of `MySQL` 5.7.
     pub is_mysql_57: bool,
-    /// Its backup block; one that is absent is empty.
+    /// Empty if the cluster has no `spec.backup`.
     pub backup: Backup,
 }
 
 impl Cluster {
-    /// Reads a cluster from an object of a build; `namespace` is that of the object that deploys the root.
-    /// Returns `None` for any other object.
-    ///
-    /// # Errors
-    /// Refuses names that Kubernetes refuses, and a backup block of another shape than the CRD's.
-    pub fn read(root: &RepoPath, object: &Object, namespace: Option<&str>) -> Result<Option<Self>, Failure> {
+    /// Parses a built object, or returns `None` if it is not a cluster. Fails if its name, namespace or backup settings
+    /// are invalid.
+    // RENAME: from_object
+    pub fn read(root: &RepoPath, object: &Object, default_namespace: Option<&str>) -> Result<Option<Self>, Failure> {
         if !object.is_cluster() {
             return Ok(None);
         }
         object_name("PerconaXtraDBCluster", &object.id.name)?;
-        object.id.namespace.as_deref().map(|text| object_name("namespace", text)).transpose()?;
-        Self::unnamed(root, object, namespace).map(Some)
+        if let Some(namespace) = &object.id.namespace {
+            object_name("namespace", namespace)?;
+        }
+        Self::unnamed(root, object, default_namespace).map(Some)
     }
 
-    /// Reads a cluster whose name may not be complete yet: that of a build which stops early, or before variables are filled
-    /// in.
-    ///
-    /// # Errors
-    /// Refuses a backup block of another shape than the CRD's.
-    pub fn unnamed(root: &RepoPath, object: &Object, namespace: Option<&str>) -> Result<Self, Failure> {
+    /// Parses a cluster without validating its name, which can be incomplete in a partial build or before Flux has
+    /// substituted variables.
+    // RENAME: from_partial_object
+    pub fn unnamed(root: &RepoPath, object: &Object, default_namespace: Option<&str>) -> Result<Self, Failure> {
         let block = "/spec/backup";
         let text = |pointer| object.text(pointer).filter(|text| !text.is_empty()).map(str::to_owned);
-        let namespace = object.id.namespace.clone().or_else(|| namespace.map(str::to_owned));
+        let namespace = object.id.namespace.as_deref().or(default_namespace).map(str::to_owned);
         Ok(Self {
             id: ClusterId { root: root.clone(), namespace, name: object.id.name.clone() },
             carrier: Carrier { object: object.id.clone(), block: block.to_owned() },
@@ -113,7 +110,7 @@ impl Cluster {
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),
             is_paused: object.value.pointer("/spec/pause") == Some(&Value::Bool(true)),
             binlog_expiry: BinlogExpiry::read(&object.value),
-            is_mysql_57: object.text("/spec/pxc/image").is_some_and(is_57),
+            is_mysql_57: object.text("/spec/pxc/image").is_some_and(is_mysql_57_image),
             backup: Backup::read(object.value.pointer(block).unwrap_or(&Value::Null))?,
         })
     }

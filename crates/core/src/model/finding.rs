@@ -1,33 +1,32 @@
-//! Findings: what a guard saw, how grave it is, and what mends it.
+//! Findings: the refusals, warnings and notes that safety checks produce.
 
 use serde::Serialize;
 
 use crate::suggestion::Hint;
 
-/// How grave a finding is.
+/// The severity of a finding. The most severe sorts first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Level {
-    /// Nothing is committed.
+    /// Blocks the commit.
     Refuse,
-    /// The approver has to know.
+    /// Needs the attention of the person who approves the change.
     Warn,
-    /// Said once, nothing to do.
+    /// Needs no action.
     Note,
 }
 
 words!(Level: Refuse "refuse", Warn "warn", Note "note");
 
-/// What a guard saw.
+/// A problem or remark to report to the user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Finding {
-    /// Stable id of the guard, a DNS label.
+    /// The stable id of the check, which is a DNS label.
     pub id: &'static str,
-    /// How grave.
     pub level: Level,
-    /// The fact.
+    #[serde(rename = "fact")]
+    // RENAME: message
     pub fact: String,
-    /// A command or a field that mends it.
     pub hint: Option<Hint>,
 }
 
@@ -37,35 +36,41 @@ impl Finding {
         self.hint.as_ref().map(Hint::to_string)
     }
 
-    /// Returns a finding.
-    pub fn of(id: &'static str, level: Level, fact: impl Into<String>) -> Self {
-        Self { id, level, fact: fact.into(), hint: None }
+    // RENAME: new
+    pub fn of(id: &'static str, level: Level, message: impl Into<String>) -> Self {
+        Self { id, level, fact: message.into(), hint: None }
     }
 
-    /// Returns a finding that stops the commit.
-    pub fn refuse(id: &'static str, fact: impl Into<String>) -> Self {
-        Self::of(id, Level::Refuse, fact)
+    pub fn refuse(id: &'static str, message: impl Into<String>) -> Self {
+        Self::of(id, Level::Refuse, message)
     }
 
-    /// Returns a finding that the approver has to know.
-    pub fn warn(id: &'static str, fact: impl Into<String>) -> Self {
-        Self::of(id, Level::Warn, fact)
+    pub fn warn(id: &'static str, message: impl Into<String>) -> Self {
+        Self::of(id, Level::Warn, message)
     }
 
-    /// Returns a remark.
-    pub fn note(id: &'static str, fact: impl Into<String>) -> Self {
-        Self::of(id, Level::Note, fact)
+    pub fn note(id: &'static str, message: impl Into<String>) -> Self {
+        Self::of(id, Level::Note, message)
     }
 
-    /// Returns the fact and the hint.
+    /// Returns the strings of the message and the hint, for redacting them in place.
+    // RENAME: texts_mut
     pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         std::iter::once(&mut self.fact).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
-    /// Returns the finding with what mends it.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
+    }
+
+    /// Sets the hint if there is one.
+    #[must_use]
+    pub fn optional_hint(self, hint: Option<impl Into<Hint>>) -> Self {
+        match hint {
+            Some(hint) => self.hint(hint),
+            None => self,
+        }
     }
 }

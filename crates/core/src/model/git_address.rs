@@ -1,5 +1,6 @@
-//! The address of a git repository, taken apart: where its web pages are, and the path of the project. Tells whether two
-//! addresses are those of one repository. Must never keep what stands before an `@`: it can be a token.
+//! Parses Git remote URLs, to find a project's web address and to tell whether two URLs refer to one repository.
+//!
+//! The part before an `@` is always dropped, because it can be a token.
 
 use super::percent::decoded;
 
@@ -10,102 +11,103 @@ pub struct GitAddress {
     pub scheme: &'static str,
     /// In lower case, without a port.
     pub host: String,
-    /// The port of the web pages, where the remote names one.
+    /// The port, if the remote is an HTTP or HTTPS URL that has one.
     pub port: Option<u16>,
-    /// Without slashes at its ends and without `.git`.
+    /// The project path, without surrounding slashes or `.git`.
     pub path: String,
 }
 
 impl GitAddress {
-    /// Returns where an address points to; `None` for a folder and for what is no address.
+    /// Parses a remote URL. Returns `None` for a local path or an invalid URL.
     pub fn parse(url: &str) -> Option<Self> {
         let url = url.trim();
         if url.chars().any(|c| c.is_control() || c.is_whitespace()) {
             return None;
         }
-        let Some((scheme, rest)) = url.split_once("://") else { return Self::scp(url) };
-        let web = match scheme.to_ascii_lowercase().as_str() {
+        let Some((scheme, rest)) = url.split_once("://") else { return Self::parse_scp_style(url) };
+        let web_scheme = match scheme.to_ascii_lowercase().as_str() {
             "https" | "git+https" => Some("https"),
             "http" | "git+http" => Some("http"),
-            // The port of another protocol says nothing about web pages.
+            // The port of these protocols is not the port of the web interface.
             "ssh" | "git+ssh" | "ssh+git" | "git" => None,
             _ => return None,
         };
         let (authority, path) = split_authority(rest)?;
-        let (host, port) = host_and_port(authority)?;
-        Self::of(web.unwrap_or("https"), host, port.filter(|_| web.is_some()), path)
+        let (host, port) = split_port(authority)?;
+        let web_port = if web_scheme.is_some() { port } else { None };
+        Self::from_parts(web_scheme.unwrap_or("https"), host, web_port, path)
     }
 
-    /// Returns where `user@host:path` points to.
-    fn scp(url: &str) -> Option<Self> {
-        let at = match url.find("]:") {
+    /// Parses `user@host:path`.
+    fn parse_scp_style(url: &str) -> Option<Self> {
+        let colon = match url.find("]:") {
             Some(end) if url[..end].contains('[') => end + 1,
             _ => url.find(':')?,
         };
-        let start = &url[..at];
-        let path = &url[at + 1..];
+        let user_and_host = &url[..colon];
+        let path = &url[colon + 1..];
         // `C:\folder` is a folder, and so is `./a:b`.
-        let is_folder = start.contains('/') || start.len() == 1 || path.starts_with('\\');
-        let host = start.rsplit_once('@').map_or(start, |(_, host)| host);
-        if is_folder { None } else { Self::of("https", host.trim_matches(['[', ']']), None, path) }
+        let is_folder = user_and_host.contains('/') || user_and_host.len() == 1 || path.starts_with('\\');
+        let host = user_and_host.rsplit_once('@').map_or(user_and_host, |(_, host)| host);
+        if is_folder { None } else { Self::from_parts("https", host.trim_matches(['[', ']']), None, path) }
     }
 
-    /// Returns a remote whose parts hold something.
-    fn of(scheme: &'static str, host: &str, port: Option<u16>, path: &str) -> Option<Self> {
+    /// Normalizes and validates the parts of an address.
+    fn from_parts(scheme: &'static str, host: &str, port: Option<u16>, path: &str) -> Option<Self> {
         let path = path.split(['?', '#']).next().unwrap_or_default().trim_matches('/');
         let path = decoded(path.strip_suffix(".git").unwrap_or(path).trim_end_matches('/'));
         let host = web_host(&host.trim_end_matches('.').to_ascii_lowercase()).to_owned();
-        let named = !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
-        // No forge has other characters in the names of projects; an `@` would be the end of a password.
-        let plain = path.chars().all(|c| c.is_ascii_alphanumeric() || "-_.~+/".contains(c));
-        let clean = !path.is_empty() && path.split('/').all(|part| !part.is_empty() && part != "." && part != "..");
-        (named && plain && clean).then_some(Self { scheme, host, port, path })
+        let is_valid_host = !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
+        // Forges allow no other characters in project names, and a path with an `@` could contain a password.
+        let has_valid_characters = path.chars().all(|c| c.is_ascii_alphanumeric() || "-_.~+/".contains(c));
+        let has_valid_segments =
+            !path.is_empty() && path.split('/').all(|part| !part.is_empty() && part != "." && part != "..");
+        (is_valid_host && has_valid_characters && has_valid_segments).then_some(Self { scheme, host, port, path })
     }
 
-    /// Returns host and port as a URL writes them.
+    /// Returns `host[:port]` for use in a URL.
     pub fn authority(&self) -> String {
         let host = if self.host.contains(':') { format!("[{}]", self.host) } else { self.host.clone() };
         self.port.map_or_else(|| host.clone(), |port| format!("{host}:{port}"))
     }
 
-    /// Returns whether both are the same repository of the same host, over whatever protocol and port.
+    /// Returns whether host and repository are equal, ignoring protocol and port.
     pub fn is_same_repository(&self, other: &Self) -> bool {
-        self.host == other.host && self.repository() == other.repository()
+        self.host == other.host && self.canonical_path() == other.canonical_path()
     }
 
-    /// Returns whether both may be the same repository: their paths fit, and a host can have several names.
+    /// Returns whether one path ends with the other. Hosts are ignored, because they can have aliases.
     pub fn may_be_same_repository(&self, other: &Self) -> bool {
-        let one = self.repository();
-        let other = other.repository();
-        let ends = |long: &str, short: &str| long == short || long.ends_with(&format!("/{short}"));
-        ends(&one, &other) || ends(&other, &one)
+        let path = self.canonical_path();
+        let other = other.canonical_path();
+        let ends_with_path = |long: &str, short: &str| long == short || long.ends_with(&format!("/{short}"));
+        ends_with_path(&path, &other) || ends_with_path(&other, &path)
     }
 
     /// Returns the last part of the path, which forks and mirrors mostly keep.
     pub fn name(&self) -> String {
-        self.repository().rsplit('/').next().unwrap_or_default().to_owned()
+        self.canonical_path().rsplit('/').next().unwrap_or_default().to_owned()
     }
 
-    /// Returns the path without the parts that only some protocols have: `v3/org/project/name` and `org/project/_git/name`
-    /// are one repository of Azure DevOps, `scm/project/name` and `project/name` one of Bitbucket.
-    fn repository(&self) -> String {
+    /// Returns the path without protocol-specific segments. For example, `v3/org/project/name` equals
+    /// `org/project/_git/name` on Azure DevOps, and `scm/project/name` equals `project/name` on Bitbucket.
+    fn canonical_path(&self) -> String {
         let path = self.path.to_lowercase();
         let path = ["v3/", "scm/"].into_iter().find_map(|start| path.strip_prefix(start)).unwrap_or(&path);
         path.split('/').filter(|part| *part != "_git").collect::<Vec<_>>().join("/")
     }
 }
 
-/// Returns host and port without a user, and the path behind them. A password may hold an `@` and a slash, written badly:
-/// then the last `@` ends it.
+/// Splits a URL without its scheme into `host[:port]` and path. If the password has an unescaped `@` or slash, the host
+/// starts after the last `@`.
 fn split_authority(rest: &str) -> Option<(&str, &str)> {
     let (authority, path) = rest.split_once('/')?;
     let (user, host) = authority.rsplit_once('@').unwrap_or(("", authority));
-    let is_clear = host_and_port(host).is_some() && (user.is_empty() || !path.contains('@'));
-    if is_clear { Some((host, path)) } else { rest.rsplit_once('@')?.1.split_once('/') }
+    let is_unambiguous = split_port(host).is_some() && (user.is_empty() || !path.contains('@'));
+    if is_unambiguous { Some((host, path)) } else { rest.rsplit_once('@')?.1.split_once('/') }
 }
 
-/// Returns a host and its port.
-fn host_and_port(authority: &str) -> Option<(&str, Option<u16>)> {
+fn split_port(authority: &str) -> Option<(&str, Option<u16>)> {
     let end = if authority.starts_with('[') { authority.find(']')? + 1 } else { 0 };
     let port = authority[end..].rsplit_once(':').map(|(_, port)| port);
     let host = port.map_or(authority, |port| &authority[..authority.len() - port.len() - 1]);
@@ -113,7 +115,7 @@ fn host_and_port(authority: &str) -> Option<(&str, Option<u16>)> {
     Some((host.trim_matches(['[', ']']), port))
 }
 
-/// Returns the host of the web pages: some forges take ssh under another name.
+/// Returns the host of the web interface. Some forges serve SSH under a different name.
 fn web_host(host: &str) -> &str {
     match host {
         "ssh.github.com" | "www.github.com" => "github.com",
@@ -128,14 +130,13 @@ fn web_host(host: &str) -> &str {
 mod tests {
     use super::*;
 
-    /// An address.
     fn address(text: &str) -> GitAddress {
         GitAddress::parse(text).unwrap_or_else(|| panic!("{text}"))
     }
 
     #[test]
     fn one_repository_has_many_addresses() {
-        let same = |one: &str, other: &str| address(one).is_same_repository(&address(other));
+        let same = |first: &str, other: &str| address(first).is_same_repository(&address(other));
         for other in [
             "https://github.com/shop/gitops",
             "https://github.com/shop/gitops/",
@@ -158,9 +159,9 @@ mod tests {
 
     #[test]
     fn a_host_may_have_another_name() {
-        let may = |one: &str, other: &str| address(one).may_be_same_repository(&address(other));
-        assert!(may("git@github-work:shop/gitops.git", "https://github.com/shop/gitops"));
-        assert!(may("https://git.example/gitlab/shop/gitops", "git@git.example:shop/gitops.git"));
-        assert!(!may("https://github.com/fork/gitops", "https://github.com/shop/gitops"));
+        let may_be_same = |first: &str, other: &str| address(first).may_be_same_repository(&address(other));
+        assert!(may_be_same("git@github-work:shop/gitops.git", "https://github.com/shop/gitops"));
+        assert!(may_be_same("https://git.example/gitlab/shop/gitops", "git@git.example:shop/gitops.git"));
+        assert!(!may_be_same("https://github.com/fork/gitops", "https://github.com/shop/gitops"));
     }
 }

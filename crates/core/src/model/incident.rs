@@ -1,7 +1,8 @@
-//! Incidents as `incident.yaml` keeps them: what, why, when, from where to where, and the names that were.
-//! Read from Git by leeward alone (`read`); written by a template, never by a serialiser.
+//! The file `incident.yaml`, which records an incident's cause, its stage and the cluster's original settings.
+//!
+//! Each overlay has one. It is written from a template, and only leeward reads it.
 
-mod read;
+mod parse;
 
 use std::collections::BTreeSet;
 
@@ -13,12 +14,12 @@ use serde_json::Value;
 use super::cluster::ClusterId;
 use super::path::RepoPath;
 
-/// The annotation whose change rolls the binlog collector (docs/operator.md 12.18); its value is the id of the incident.
+/// Changing this annotation restarts the binlog collector (docs/operator.md 12.18). Its value is the incident id.
 pub const REVISION_ANNOTATION: &str = "leeward/credentials-revision";
-/// The annotation of a storage that says on which day its key ends.
+/// The storage annotation with the date on which the access key expires.
 pub const EXPIRY_ANNOTATION: &str = "leeward/key-expires";
 
-/// What a plan does.
+/// The kind of recovery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Action {
@@ -33,13 +34,13 @@ pub enum Action {
 }
 
 impl Action {
-    /// Returns whether it is for a storage that failed.
+    /// Returns whether the action responds to a failed storage.
     pub fn is_outage(self) -> bool {
         matches!(self, Self::Failover | Self::Buffer)
     }
 }
 
-/// Where an incident stands.
+/// A step of an incident.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Stage {
@@ -81,77 +82,72 @@ pub struct Incident {
     pub api_version: String,
     /// `Incident`.
     pub kind: String,
-    /// The id that names folder, branches, pull requests.
+    /// The id, which appears in the names of the overlay folder, the branches and the pull requests.
     pub id: String,
-    /// The stage these files are at.
     pub stage: Stage,
-    /// What is done.
     pub action: Action,
-    /// Why.
     pub cause: Cause,
-    /// When it was opened, RFC 3339, UTC.
+    /// An RFC 3339 time in UTC.
     pub opened_at: String,
-    /// For which cluster.
     pub cluster: ClusterName,
-    /// What failed.
     pub from: From,
-    /// Where backups go.
     pub to: To,
-    /// The schedules that moved.
     pub schedules: Vec<MovedSchedule>,
-    /// Point-in-time recovery as it was.
     pub pitr: PitrBefore,
-    /// The Backup object that proved the target, from stage resume on.
+    /// The Backup that showed that the target works. Set from stage resume on.
     pub confirmed_backup: Option<String>,
 }
 
 /// Why an incident was opened.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: IncidentCause
 pub struct Cause {
-    /// The cause as diagnosed; empty where nobody diagnosed.
+    /// The diagnosed cause, or empty if there was no diagnosis.
     pub name: String,
-    /// The reason a person gave.
+    /// The reason that the user gave.
     pub reason: String,
 }
 
-/// The cluster of an incident, as it was when opened.
+/// The cluster of an incident, as recorded when the incident was opened.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: IncidentCluster
 pub struct ClusterName {
-    /// The root.
     pub root: String,
-    /// The namespace, empty where unknown.
+    /// Empty if unknown.
     pub namespace: String,
-    /// The name.
     pub name: String,
-    /// Its `crVersion`, empty where unset.
+    /// Empty if unset.
     #[serde(rename = "crVersion")]
     pub cr_version: String,
 }
 
 impl ClusterName {
-    /// Returns the cluster that is named; its root was checked when the file was read.
+    /// Returns the cluster's id. The root was validated when the file was parsed.
     pub fn id(&self) -> ClusterId {
         let namespace = Some(self.namespace.clone()).filter(|namespace| !namespace.is_empty());
         ClusterId { root: RepoPath::parse(&self.root).unwrap_or_default(), namespace, name: self.name.clone() }
     }
 
-    /// Returns the long name, as `--cluster` takes it. An unknown namespace is left out, since Git may have it by now.
+    /// Returns the value for `--cluster`. An unknown namespace is left out, since Git may have it by now.
+    // RENAME: to_selector
     pub fn shown(&self) -> String {
         let id = self.id();
         if id.namespace.is_some() { id.to_string() } else { format!("{}:{}", id.root, id.name) }
     }
 
-    /// Returns whether `[ROOT:][NAMESPACE/]NAME` names it. An unknown namespace matches any.
-    pub fn is_named(&self, text: &str) -> bool {
-        let without_root = text.split_once(':').map_or(text, |(_, rest)| rest);
+    /// Returns whether `[ROOT:][NAMESPACE/]NAME` matches the cluster. An unknown namespace matches any.
+    // RENAME: matches_selector
+    pub fn is_named(&self, selector: &str) -> bool {
+        let without_root = selector.split_once(':').map_or(selector, |(_, rest)| rest);
         let mut id = self.id();
         id.namespace = id.namespace.or_else(|| Some(without_root.split_once('/')?.0.to_owned()));
-        id.is_named(text)
+        id.is_named(selector)
     }
 
     /// Returns whether the incident belongs to a cluster.
+    // RENAME: matches_id
     pub fn names(&self, id: &ClusterId) -> bool {
         Self::matching_ids(id).contains(&self.id())
     }
@@ -174,39 +170,46 @@ impl ClusterName {
     }
 }
 
-/// What failed.
+/// The storages that the incident affects.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: AffectedStorages
 pub struct From {
-    /// The storages the failure covers.
     pub storages: Vec<String>,
     /// Their endpoint, `host:port`.
     pub endpoint: String,
 }
 
-/// Where backups go.
+/// The new destination of backups.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: IncidentTarget
 pub struct To {
-    /// The target's name; the new Secret for a rotation.
+    /// The name of the target or, for a key rotation, of the new Secret.
     pub target: String,
     /// The storages that schedules write to.
     pub storages: Vec<String>,
-    /// The storage of binlogs, empty where point-in-time recovery stays as it is.
+    /// The storage for binlogs, or empty if they do not move.
     pub binlogs: String,
 }
 
-/// A schedule that moved.
+/// A schedule that the incident renamed and pointed at the target.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct MovedSchedule {
     /// The name before any incident.
+    #[serde(rename = "was")]
+    // RENAME: original_name
     pub was: String,
-    /// The name now.
+    #[serde(rename = "now")]
+    // RENAME: new_name
     pub now: String,
-    /// The storage before.
+    #[serde(rename = "storage_was")]
+    // RENAME: original_storage
     pub storage_was: String,
-    /// `retention` before, or the number of the older `keep`; null where there was none.
+    /// The original `retention` block, or the number in the older `keep` field. Null if there was neither.
+    #[serde(rename = "retention_was")]
+    // RENAME: original_retention
     pub retention_was: Value,
 }
 
@@ -214,74 +217,85 @@ pub struct MovedSchedule {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PitrBefore {
-    /// Whether it was on.
     pub was_enabled: bool,
-    /// Its storage; empty where none was named.
+    /// Empty if `storageName` was unset.
+    #[serde(rename = "storage_was")]
+    // RENAME: original_storage
     pub storage_was: String,
 }
 
-/// An incident file as found in a tree.
+/// An incident and its location in a Git tree.
 #[derive(Debug, Clone, PartialEq)]
 pub struct FoundIncident {
     /// The folder of the overlay.
     pub folder: RepoPath,
-    /// What the file says.
     pub incident: Incident,
 }
 
 impl FoundIncident {
-    /// Returns what a kustomization of the root may list to activate the overlay: the folder, or the patch alone.
+    /// Returns the two kustomization entries that can activate the overlay: its folder, or only its patch.
+    // RENAME: activation_entries
     pub fn items(&self) -> [String; 2] {
         let root = self.incident.cluster.root.as_str();
-        let below = self.folder.as_str().strip_prefix(root).unwrap_or_default().trim_start_matches('/').to_owned();
-        let patch = format!("{below}/backup-patch.yaml");
-        [below, patch]
+        let relative_folder =
+            self.folder.as_str().strip_prefix(root).unwrap_or_default().trim_start_matches('/').to_owned();
+        let patch = format!("{relative_folder}/backup-patch.yaml");
+        [relative_folder, patch]
     }
 }
 
 impl Incident {
-    /// Returns whether it was opened since another of its cluster and moved the backups on: off the place that that one took
-    /// them to, or off the one that a planned move had not left yet.
+    /// Returns whether this is a later incident of the same cluster that took over the storages in use after `earlier`.
+    /// If `earlier` is a move that has not switched its schedules yet, its original storages count too.
+    // RENAME: supersedes
     pub fn moved_on_from(&self, earlier: &Self) -> bool {
-        let has_waited = earlier.action == Action::Move && !earlier.has_moved();
-        let homes = earlier.homes();
-        let is_left = |storage| homes.contains(storage) || has_waited && earlier.from.storages.contains(storage);
+        let is_pending_move = earlier.action == Action::Move && !earlier.has_moved();
+        let earlier_storages = earlier.homes();
+        let was_in_use =
+            |storage| earlier_storages.contains(storage) || is_pending_move && earlier.from.storages.contains(storage);
         self.cluster.is_same_cluster(&earlier.cluster)
             && self.id != earlier.id
             && self.opened_at > earlier.opened_at
             && (self.action == Action::Rotate || self.has_moved())
-            && self.from.storages.iter().any(is_left)
+            && self.from.storages.iter().any(was_in_use)
     }
 
-    /// Returns whether it is about a storage that another one sent backups to.
+    /// Returns whether this incident affects a storage that `earlier` sent backups or binlogs to.
+    // RENAME: affects_target_of
     pub fn starts_at(&self, earlier: &Self) -> bool {
         let to = &earlier.to;
         self.from.storages.iter().any(|storage| to.storages.contains(storage) || to.binlogs == *storage)
     }
 
-    /// Returns whether binlogs go to a new place.
+    /// Returns whether binlogs go to a new location.
     pub fn moves_binlogs(&self) -> bool {
         self.pitr.was_enabled && !self.to.binlogs.is_empty()
     }
 
-    /// Returns whether its storages have new keys.
+    /// Returns whether the affected storages currently use rotated keys.
     pub fn has_new_keys(&self) -> bool {
-        self.action == Action::Rotate && self.stage < Stage::Failback
+        self.action == Action::Rotate && matches!(self.stage, Stage::Protect | Stage::Resume)
     }
 
-    /// Returns whether its schedules are at their new place: a move first adds the storage alone.
+    /// Returns whether the schedules currently write to the target.
     pub fn has_moved(&self) -> bool {
-        let is_moved = if self.action == Action::Move { Stage::Resume } else { Stage::Protect };
-        self.action != Action::Rotate && self.stage >= is_moved && self.stage < Stage::Failback
+        match self.action {
+            Action::Failover | Action::Buffer => matches!(self.stage, Stage::Protect | Stage::Resume),
+            // The first stage of a move only adds the storage.
+            Action::Move => self.stage == Stage::Resume,
+            Action::Rotate => false,
+        }
     }
 
-    /// Returns the storages that its schedules left.
+    /// Returns the storages that the schedules wrote to before the incident.
+    // RENAME: original_storages
     pub fn old_homes(&self) -> Vec<String> {
-        let homes: BTreeSet<&String> = self.schedules.iter().map(|moved| &moved.storage_was).collect();
-        if homes.is_empty() { self.from.storages.clone() } else { homes.into_iter().cloned().collect() }
+        let storages: BTreeSet<&String> = self.schedules.iter().map(|moved| &moved.storage_was).collect();
+        if storages.is_empty() { self.from.storages.clone() } else { storages.into_iter().cloned().collect() }
     }
 
-    /// Returns the storages that its schedules write to now, or will once they move.
+    /// Returns the storages that the schedules write to now, or will write to once they move.
+    // RENAME: destination_storages
     pub fn homes(&self) -> Vec<String> {
         if self.stage == Stage::Failback { self.old_homes() } else { self.to.storages.clone() }
     }

@@ -1,5 +1,6 @@
-//! What was read of the live cluster, object by object. The cluster room fills it, or files do; the preview reads it.
-//! Must never turn a read that failed into "absent": absence is what an API server said, everything else is trouble (law 6).
+//! The results of reading live objects, either from the API server or from files.
+//!
+//! An object only counts as absent if the API server said so. A failed read is an error, never an absence.
 
 use std::collections::BTreeMap;
 
@@ -10,19 +11,20 @@ use serde_json::Value;
 use super::object::ObjectId;
 use crate::suggestion::Hint;
 
-/// What one read gave.
+/// The result of reading one object.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: ReadResult
 pub enum Reading {
-    /// The object as the API server has it, `metadata.managedFields` included where they were asked for.
+    /// The object, with `metadata.managedFields` if they were requested.
     Found(Value),
-    /// The API server answered that it is not there.
+    /// The API server reported that the object does not exist.
     Absent(Absence),
-    /// Nobody knows.
+    /// The read failed or was not attempted.
     Unread(Trouble),
 }
 
 impl Reading {
-    /// Returns the object, where it was found; whoever asks takes an absence and a failure alike.
+    /// Returns the object if it was found. Use this only where absence and failure can be treated alike.
     pub fn found(&self) -> Option<&Value> {
         match self {
             Self::Found(value) => Some(value),
@@ -31,35 +33,36 @@ impl Reading {
     }
 }
 
-/// What is not there.
+/// The reason why an object does not exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Absence {
-    /// The object alone.
+    /// Only the object is missing.
     Object,
-    /// Its namespace, and so the object.
+    /// Its namespace is missing.
     Namespace,
-    /// Its kind: no such API, no custom resource definition.
+    /// The API server does not serve its kind.
     Kind,
 }
 
-/// Where the objects of a kind live.
+/// Whether a kind is namespaced or cluster-scoped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ResourceScope
 pub enum Scope {
     Namespaced,
-    /// Beside them.
     Cluster,
 }
 
-/// Why something is not known.
+/// A request that failed, or another reason why a result is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
+// RENAME: RequestError
 pub struct Trouble {
-    /// Which of the results that must not be mixed up.
     pub reason: Reason,
-    /// The fact, without secrets: lower case, the thing in backticks.
+    /// The message, in lower case, with names in backticks and without secrets.
+    #[serde(rename = "fact")]
+    // RENAME: message
     pub fact: String,
-    /// A command or a field that mends it.
     pub hint: Option<Hint>,
 }
 
@@ -69,27 +72,37 @@ impl Trouble {
         self.hint.as_ref().map(Hint::to_string)
     }
 
-    /// Returns a trouble without a hint.
-    pub fn new(reason: Reason, fact: impl Into<String>) -> Self {
-        Self { reason, fact: fact.into(), hint: None }
+    pub fn new(reason: Reason, message: impl Into<String>) -> Self {
+        Self { reason, fact: message.into(), hint: None }
     }
 
-    /// Returns the fact and the hint.
+    /// Returns the strings of the message and the hint, for redacting them in place.
+    // RENAME: texts_mut
     pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
         std::iter::once(&mut self.fact).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
-    /// Returns the trouble with what mends it.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }
+
+    /// Sets the hint if there is one.
+    #[must_use]
+    pub fn optional_hint(self, hint: Option<impl Into<Hint>>) -> Self {
+        match hint {
+            Some(hint) => self.hint(hint),
+            None => self,
+        }
+    }
 }
 
-/// Results of the outside that must not be mixed up.
+/// The reason why a result is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(rename = "Reason")]
+// RENAME: ErrorReason
 pub enum Reason {
     /// 403: the role lacks a verb.
     Forbidden,
@@ -99,62 +112,67 @@ pub enum Reason {
     Conflict,
     /// 400 or 422: the API server or one of its webhooks refuses the object.
     Rejected,
-    /// 404: what was asked for, or its kind, is not there, as the API server itself says.
+    /// 404: the API server reports that the object or its kind does not exist.
     Absent,
-    /// No connection, or it broke.
+    /// The connection failed or was interrupted.
     Unreachable,
-    /// No answer in time.
+    /// The server did not respond in time.
     TimedOut,
-    /// An answer that means none of the others: 429 or 5xx after every retry, a body that is no object.
+    /// Any other response, such as 429 or 5xx after all retries, or a body that is not an object.
     CannotTell,
-    /// Nobody asked: Secrets without `--secrets`, an object that the live files do not hold.
+    /// The object was not requested: a Secret without `--secrets`, or an object that is not in the live files.
     NotAsked,
-    /// What the controller does there is not modelled.
+    /// leeward does not model this behaviour of the controller.
     NotModelled,
-    /// It hangs on which of two controllers comes first.
+    /// The result depends on which of two controllers runs first.
     Undecided,
 }
 
 impl Reason {
-    /// Returns whether a read that was needed failed, so that the run cannot end well.
+    /// Returns whether a required request failed, which makes the command fail.
     pub fn is_failure(self) -> bool {
         !matches!(self, Self::NotAsked | Self::NotModelled | Self::Undecided)
     }
 }
 
-/// Everything that was read.
+/// The live data that a preview is computed from.
 #[derive(Debug, Clone, Default, PartialEq)]
+// RENAME: LiveData
 pub struct Live {
-    /// The objects by the identity that Git gives them.
+    /// The objects, by the id that they have in Git.
     pub objects: BTreeMap<ObjectId, Reading>,
-    /// What the API server answered to a server-side dry run, where one was asked for.
+    /// The responses to the server-side dry runs that were requested.
     pub dry_runs: BTreeMap<ObjectId, Result<Value, Trouble>>,
     /// OpenAPI v3 documents by `group/version` (`v1` for the core group), as `/openapi/v3` serves them.
     pub documents: BTreeMap<String, Value>,
 }
 
-/// Where objects of one name are looked for.
+/// The namespaces to search for an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: NamespaceSearch
 pub enum Within {
-    /// In the namespace that the identity says, in none where it says none.
+    /// Only the namespace of the id. An id without one matches only objects without one.
+    // RENAME: Exact
     Its,
-    /// In whatever namespace.
     Any,
 }
 
 impl Live {
-    /// Returns what was read of an object whatever its version, in the order of `objects`.
-    pub fn any_version(&self, id: &ObjectId, within: Within) -> Vec<(&ObjectId, &Reading)> {
+    /// Returns the results for an object under all API versions, sorted by id.
+    // RENAME: find_in_any_version
+    pub fn any_version(&self, id: &ObjectId, search: Within) -> Vec<(&ObjectId, &Reading)> {
+        // Ids sort by group, kind, namespace, name and version, so the candidates are a contiguous range.
         let mut first = ObjectId { version: String::new(), ..id.clone() };
-        if within == Within::Any {
-            (first.namespace, first.name) = (None, String::new());
+        if search == Within::Any {
+            first.namespace = None;
+            first.name.clear();
         }
-        let is_near = |other: &ObjectId| match within {
+        let is_in_range = |other: &ObjectId| match search {
             Within::Its => other.key() == id.key(),
             Within::Any => (&other.group, &other.kind) == (&id.group, &id.kind),
         };
-        let near = self.objects.range(first..).take_while(|(other, _)| is_near(other));
-        near.filter(|(other, _)| other.name == id.name).collect()
+        let candidates = self.objects.range(first..).take_while(|(other, _)| is_in_range(other));
+        candidates.filter(|(other, _)| other.name == id.name).collect()
     }
 }
 
@@ -178,13 +196,13 @@ mod tests {
             id("v1", Some("b"), "y"),
             id("v1beta1", Some("a"), "x"),
         ];
-        let other = ObjectId { kind: "L".to_owned(), ..ids[1].clone() };
-        let another = ObjectId { group: "h".to_owned(), ..ids[1].clone() };
+        let other_kind = ObjectId { kind: "L".to_owned(), ..ids[1].clone() };
+        let other_group = ObjectId { group: "h".to_owned(), ..ids[1].clone() };
         let absent = |id: ObjectId| (id, Reading::Absent(Absence::Object));
-        let objects = ids.iter().cloned().chain([other, another]).map(absent).collect();
+        let objects = ids.iter().cloned().chain([other_kind, other_group]).map(absent).collect();
         let live = Live { objects, ..Live::default() };
-        let found = |id: &ObjectId, within| {
-            live.any_version(id, within).into_iter().map(|(id, _)| id.clone()).collect::<Vec<_>>()
+        let found = |id: &ObjectId, search| {
+            live.any_version(id, search).into_iter().map(|(id, _)| id.clone()).collect::<Vec<_>>()
         };
         assert_eq!(found(&id("v2", Some("a"), "x"), Within::Its), [ids[1].clone(), ids[4].clone()]);
         let everywhere = [&ids[0], &ids[1], &ids[4], &ids[2]].map(Clone::clone);

@@ -1,20 +1,22 @@
-//! Places: where bytes go. An S3 endpoint is its host and port; two storages on one endpoint fail together. [`endpoint_in`]
-//! gives an endpoint one name, however its URL is written: compare these names, never URLs.
-//! Must never print the user part of a URL: it may hold a key.
+//! Parses S3 endpoint URLs and reduces them to a canonical `host:port`.
+//!
+//! Storages on the same endpoint fail together, but their URLs can be spelled differently. Compare the results of
+//! [`canonical_endpoint_in_region`] instead of URLs. Print URLs through [`mask_user_info`], since they can contain a key.
 
 use serde::Serialize;
 
-/// An S3 endpoint as URL, parsed: scheme, host and port, no path.
+/// A validated S3 endpoint URL: scheme, host and optional port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Endpoint {
-    /// The URL as it is written to the CR.
+    /// The URL for `endpointUrl`.
     url: String,
     /// `host:port`, lower case.
     authority: String,
 }
 
-/// Why a text is no endpoint the operator reads as meant (docs/operator.md 4, 12.24).
+/// The reason why a URL is not a safe `endpointUrl` (docs/operator.md 4, 12.24).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+// RENAME: EndpointError
 pub enum EndpointFault {
     #[error("has no scheme: the operator would use plain http")]
     NoScheme,
@@ -29,10 +31,7 @@ pub enum EndpointFault {
 }
 
 impl Endpoint {
-    /// Parses `https://host[:port]`; one trailing slash is dropped.
-    ///
-    /// # Errors
-    /// Says which rule the text breaks.
+    /// Parses `https://host[:port]` and drops one trailing slash.
     pub fn parse(text: &str) -> Result<Self, EndpointFault> {
         let (scheme, rest) = text.split_once("://").ok_or(EndpointFault::NoScheme)?;
         let rest = rest.strip_suffix('/').unwrap_or(rest);
@@ -46,11 +45,10 @@ impl Endpoint {
         if default_port(&scheme).is_none() {
             return Err(EndpointFault::Scheme);
         }
-        let authority = authority(&scheme, rest).ok_or(EndpointFault::Host)?;
+        let authority = normalize_authority(&scheme, rest).ok_or(EndpointFault::Host)?;
         Ok(Self { url: format!("{scheme}://{rest}"), authority })
     }
 
-    /// Returns the URL to write.
     pub fn url(&self) -> &str {
         &self.url
     }
@@ -61,7 +59,6 @@ impl Endpoint {
     }
 }
 
-/// Returns the port of a scheme that storages speak.
 fn default_port(scheme: &str) -> Option<&'static str> {
     match scheme {
         "https" => Some("443"),
@@ -70,40 +67,45 @@ fn default_port(scheme: &str) -> Option<&'static str> {
     }
 }
 
-/// Returns `host:port` of the part after the scheme, the scheme's port where none is given.
-fn authority(scheme: &str, rest: &str) -> Option<String> {
+/// Converts `host[:port]` to lower case and adds the default port. Returns `None` if it is invalid.
+fn normalize_authority(scheme: &str, rest: &str) -> Option<String> {
     let default_port = default_port(scheme)?;
     let (host, port) = match rest.rsplit_once(':') {
         Some((host, port)) if !port.contains(']') => (host, port),
         _ => (rest, default_port),
     };
     let host = host.strip_suffix('.').unwrap_or(host);
-    let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '[' | ']' | ':');
-    let usable = !host.is_empty() && host.chars().all(plain) && port.parse::<u16>().is_ok_and(|port| port > 0);
+    let is_host_character = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '[' | ']' | ':');
+    let is_valid =
+        !host.is_empty() && host.chars().all(is_host_character) && port.parse::<u16>().is_ok_and(|port| port > 0);
     let host = host.to_ascii_lowercase();
-    // Kubernetes' own name of a Service, with and without the domain it has by default.
+    // A Service has the same address with and without the default cluster domain.
     let host = host.strip_suffix(".svc.cluster.local").map_or(host.clone(), |service| format!("{service}.svc"));
-    usable.then(|| format!("{host}:{port}"))
+    is_valid.then(|| format!("{host}:{port}"))
 }
 
-/// Returns the one name of the endpoint that a URL means.
+/// Returns the canonical `host:port` of a URL for a client that has no region.
+// RENAME: canonical_endpoint
 pub fn authority_of(url: &str) -> String {
     endpoint_in(url, None)
 }
 
-/// Returns the one name of the endpoint that a URL means to a client of a region, however the URL is written.
+/// Returns the canonical `host:port` of a URL. The client's `region` only matters for global AWS endpoints.
+// RENAME: canonical_endpoint_in_region
 pub fn endpoint_in(url: &str, region: Option<&str>) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let rest = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let rest = rest.rsplit('@').next().unwrap_or_default();
-    let authority = authority(&scheme.to_ascii_lowercase(), rest).unwrap_or_else(|| rest.to_ascii_lowercase());
+    let authority =
+        normalize_authority(&scheme.to_ascii_lowercase(), rest).unwrap_or_else(|| rest.to_ascii_lowercase());
     amazon(&authority, region).unwrap_or(authority)
 }
 
-/// Returns the one name of an endpoint of Amazon S3: each region has many. A name without a region is that of the client's.
+/// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use the client's `region`.
+// RENAME: canonical_aws_endpoint
 pub(crate) fn amazon(authority: &str, region: Option<&str>) -> Option<String> {
     let (host, _) = authority.rsplit_once(':')?;
-    let (name, top) = host.split_once(".amazonaws.com")?;
+    let (name, domain_suffix) = host.split_once(".amazonaws.com")?;
     let name = name.replace(".dualstack", "");
     let variant = name.strip_prefix("s3")?;
     let variant = variant.strip_prefix("-fips").unwrap_or(variant);
@@ -112,17 +114,19 @@ pub(crate) fn amazon(authority: &str, region: Option<&str>) -> Option<String> {
         "-external-1" => "us-east-1",
         _ => variant.strip_prefix(['.', '-']).filter(|region| !region.contains('.'))?,
     };
-    Some(format!("s3.{region}.amazonaws.com{top}:443"))
+    Some(format!("s3.{region}.amazonaws.com{domain_suffix}:443"))
 }
 
-/// Returns the region that the name of an endpoint says.
+/// Returns the region in the host name of an Amazon S3 URL.
+// RENAME: region_from_url
 pub fn region_in(url: &str) -> Option<String> {
     let endpoint = endpoint_in(url, Some(""));
     let region = endpoint.strip_prefix("s3.")?.split_once(".amazonaws.com")?.0;
     Some(region.to_owned()).filter(|region| !region.is_empty())
 }
 
-/// Returns a URL without user and password, for people.
+/// Replaces the user and password of a URL by `***`.
+// RENAME: mask_user_info
 pub fn shown_url(url: &str) -> String {
     match (url.split_once("://"), url.rsplit_once('@')) {
         (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://***@{rest}"),
@@ -152,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn an_endpoint_of_amazon_has_one_name_for_each_region() {
+    fn aws_aliases_have_one_canonical_endpoint_per_region() {
         let names = [
             "https://s3.eu-west-1.amazonaws.com",
             "https://s3-eu-west-1.amazonaws.com/",
@@ -174,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_name_of_amazon_says_a_region() {
+    fn only_regional_aws_hosts_have_a_region() {
         assert_eq!(region_in("https://s3.eu-west-1.amazonaws.com").as_deref(), Some("eu-west-1"));
         for url in ["https://s3.amazonaws.com", "https://s3.eu-west-1.example.com", "https://minio:9000"] {
             assert_eq!(region_in(url), None, "{url}");
@@ -182,8 +186,8 @@ mod tests {
     }
 
     #[test]
-    fn says_what_is_wrong_with_an_endpoint() {
-        let faults = [
+    fn rejects_invalid_endpoints_with_the_reason() {
+        let cases = [
             ("minio:9000", EndpointFault::NoScheme),
             ("https://minio/bucket", EndpointFault::Path),
             ("https://key:secret@minio", EndpointFault::UserInfo),
@@ -191,8 +195,8 @@ mod tests {
             ("https://minio:99999", EndpointFault::Host),
             ("ftp://minio", EndpointFault::Scheme),
         ];
-        for (text, fault) in faults {
-            assert_eq!(Endpoint::parse(text), Err(fault), "{text}");
+        for (text, expected) in cases {
+            assert_eq!(Endpoint::parse(text), Err(expected), "{text}");
         }
     }
 

@@ -1,5 +1,6 @@
-//! The words of the design as types, parsed once: paths, names, objects, clusters, storages, targets, incidents, findings.
-//! Everything later in the flow speaks these. Must know nothing of git, network, clock, environment or terminal.
+//! The types that all other modules share, such as clusters, storages, targets, incidents and findings.
+//!
+//! Input is validated when it is parsed into these types, so later steps can rely on it.
 
 pub mod backup;
 pub mod binlog;

@@ -1,47 +1,50 @@
-//! Names that Kubernetes and the operator accept, parsed once: DNS labels, the incident id, Secret and schedule names.
-//! Must never let a control character, a line break or a `${` through: these names are written to Git.
+//! Validates names for Kubernetes and the operator, and suggests corrections for mistyped ones.
+//!
+//! Valid names are safe to write to Git: they have no control character, line break or Flux variable.
 
 use std::fmt;
 
 use serde::Serialize;
 
 use crate::failure::{Failure, refused};
+use crate::suggestion::Hint;
 
-/// The most characters of an incident id: it becomes part of schedule names, folders and branches.
+/// The maximum length of an incident id, which becomes part of schedule, folder and branch names.
 pub const INCIDENT_ID_MAX: usize = 24;
-/// The most characters of a schedule name: `<5 hex>-<name>` must fit a label (docs/operator.md 12.31).
+/// The maximum length of a schedule name: `<5 hex>-<name>` must fit into a label (docs/operator.md 12.31).
 pub const SCHEDULE_NAME_MAX: usize = 57;
 
-/// How much a mistyped name looks like the one that was meant, at least.
-const LIKE: f64 = 0.8;
+/// The Jaro-Winkler similarity above which a name is suggested as a correction.
+const MIN_SIMILARITY: f64 = 0.8;
 
 /// Returns whether `text` is a DNS label (RFC 1123): lower case letters, digits and inner hyphens, 1 to 63 characters.
 pub fn is_dns_label(text: &str) -> bool {
-    let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
+    let is_alphanumeric = |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     text.len() <= 63
-        && edge(text.chars().next())
-        && edge(text.chars().last())
+        && is_alphanumeric(text.chars().next())
+        && is_alphanumeric(text.chars().last())
         && text.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
-/// Returns the name that a text was most likely meant to be; none that is only as good as any other.
+/// Returns the name that is most similar to `text`, if it is similar enough to suggest.
+// RENAME: closest_name
 pub fn nearest<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
-    let likeness = |name: &str| strsim::jaro_winkler(text, name);
-    let nearest = names.into_iter().reduce(|best, name| if likeness(name) > likeness(best) { name } else { best });
-    nearest.filter(|name| likeness(name) > LIKE)
+    let similarity = |name: &str| strsim::jaro_winkler(text, name);
+    let nearest = names.into_iter().reduce(|best, name| if similarity(name) > similarity(best) { name } else { best });
+    nearest.filter(|name| similarity(name) > MIN_SIMILARITY)
 }
 
-/// Returns the cluster of `ROOT:NAMESPACE/NAME` that a text, which may be a shorter name, was most likely meant to be, else
-/// the first.
+/// Returns the `ROOT:NAMESPACE/NAME` that is most similar to `text`, or the first one if none is similar.
+// RENAME: closest_cluster_name
 pub fn nearest_cluster<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
-    // As much of each name as was typed.
-    let typed = |name: &&'a str| match (text.contains(':'), text.contains('/')) {
+    // Compare the root and the namespace only if the user typed them.
+    let comparable_part = |name: &&'a str| match (text.contains(':'), text.contains('/')) {
         (true, _) => *name,
         (false, true) => name.split_once(':').map_or(*name, |(_, short)| short),
         (false, false) => name.rsplit_once('/').map_or(*name, |(_, bare)| bare),
     };
-    let nearest = nearest(text, names.iter().map(typed));
-    names.iter().copied().find(|name| nearest.is_none_or(|nearest| typed(name) == nearest))
+    let nearest = nearest(text, names.iter().map(comparable_part));
+    names.iter().copied().find(|name| nearest.is_none_or(|nearest| comparable_part(name) == nearest))
 }
 
 /// The id of an incident: a DNS label of at most [`INCIDENT_ID_MAX`] characters.
@@ -49,20 +52,15 @@ pub fn nearest_cluster<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
 pub struct IncidentId(String);
 
 impl IncidentId {
-    /// Parses an id.
-    ///
-    /// # Errors
-    /// Refuses what is not a DNS label of at most 24 characters.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         if is_dns_label(text) && text.len() <= INCIDENT_ID_MAX {
             return Ok(Self(text.to_owned()));
         }
-        let fact =
+        let message =
             format!("incident id `{}` is not a DNS label of at most {INCIDENT_ID_MAX} characters", text.escape_debug());
-        Err(refused(fact).hint("--incident minio-a-1122"))
+        Err(refused(message).hint(Hint::flag("--incident", "minio-a-1122")))
     }
 
-    /// Returns the id as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }
@@ -74,27 +72,23 @@ impl fmt::Display for IncidentId {
     }
 }
 
-/// Returns `text` when it is a DNS label, as storages of ours must be.
-///
-/// # Errors
-/// Refuses anything else, naming `what`.
-pub fn dns_label(what: &str, text: &str) -> Result<String, Failure> {
+/// Validates a DNS label, such as the name of a new storage. `description` names the value in the error.
+// RENAME: parse_dns_label
+pub fn dns_label(description: &str, text: &str) -> Result<String, Failure> {
     if is_dns_label(text) {
         return Ok(text.to_owned());
     }
     Err(refused(format!(
-        "{what} `{}` is not a DNS label (lower case letters, digits, inner hyphens)",
+        "{description} `{}` is not a DNS label (lower case letters, digits, inner hyphens)",
         text.escape_debug()
     )))
 }
 
-/// Returns `text` when it is a DNS subdomain, as names of Kubernetes objects must be.
-///
-/// # Errors
-/// Refuses anything else, naming `what`.
-pub fn object_name(what: &str, text: &str) -> Result<String, Failure> {
+/// Validates the name of a Kubernetes object, which is a DNS subdomain. `description` names the value in the error.
+// RENAME: parse_object_name
+pub fn object_name(description: &str, text: &str) -> Result<String, Failure> {
     if text.len() <= 253 && text.split('.').all(is_dns_label) {
         return Ok(text.to_owned());
     }
-    Err(refused(format!("{what} `{}` is not a name Kubernetes accepts", text.escape_debug())))
+    Err(refused(format!("{description} `{}` is not a name Kubernetes accepts", text.escape_debug())))
 }

@@ -1,5 +1,6 @@
-//! Kubernetes objects as a build gives them: an identity and a value.
-//! Must never be written back to a file: leeward edits text and reads values.
+//! Kubernetes objects as JSON values with an id.
+//!
+//! These values are only for reading. leeward edits the user's files as text, to preserve comments and formatting.
 
 use std::fmt;
 
@@ -8,31 +9,32 @@ use serde_json::Value;
 
 /// The API group of the operator's kinds.
 pub const PXC_GROUP: &str = "pxc.percona.com";
-/// The kind of a cluster.
 pub const PXC_KIND: &str = "PerconaXtraDBCluster";
-/// The kind of a backup.
 pub const BACKUP_KIND: &str = "PerconaXtraDBClusterBackup";
 
-/// What tells one object of a build from another.
+/// The identity of a Kubernetes object.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct ObjectId {
     /// API group, empty for core kinds.
     pub group: String,
     pub kind: String,
-    /// `metadata.namespace`, where set.
     pub namespace: Option<String>,
-    /// `metadata.name`.
     pub name: String,
-    /// API version without the group; last, so that an object's versions are neighbours in order.
+    /// The API version without the group. It is the last field, so that all versions of an object sort together.
     pub version: String,
 }
 
-/// What tells objects apart whatever their version, which the API server converts: group, kind, namespace, name.
+/// Group, kind, namespace and name. The version is left out, because the API server converts between versions.
+// RENAME: UnversionedKey
 pub type Key<T> = (T, T, Option<T>, T);
 
 impl ObjectId {
-    /// Returns the identity of an object in a namespace, of a group, a version and a kind.
+    /// Calls [`Self::namespaced`].
     pub fn within((group, version, kind): (&str, &str, &str), (namespace, name): (&str, &str)) -> Self {
+        Self::namespaced(group, version, kind, namespace, name)
+    }
+
+    pub fn namespaced(group: &str, version: &str, kind: &str, namespace: &str, name: &str) -> Self {
         Self {
             group: group.to_owned(),
             version: version.to_owned(),
@@ -42,33 +44,31 @@ impl ObjectId {
         }
     }
 
-    /// Returns what it has in common with the identities of the same object in other versions.
+    /// Returns a key that is equal for all API versions of the object.
     pub fn key(&self) -> Key<&str> {
         (&self.group, &self.kind, self.namespace.as_deref(), &self.name)
     }
 
-    /// Returns the same to be kept.
     pub fn owned_key(&self) -> Key<String> {
         (self.group.clone(), self.kind.clone(), self.namespace.clone(), self.name.clone())
     }
 
-    /// Returns whether this is a Secret of Kubernetes.
     pub fn is_secret(&self) -> bool {
         self.group.is_empty() && self.kind == "Secret"
     }
 
-    /// Returns what stands as `apiVersion`.
     pub fn api_version(&self) -> String {
         api_version(&self.group, &self.version)
     }
 }
 
-/// Returns the JSON pointer (RFC 6901) of a field below another one.
+/// Appends an escaped field name to a JSON pointer (RFC 6901).
+// RENAME: child_pointer
 pub fn below(pointer: &str, field: &str) -> String {
     format!("{pointer}/{}", field.replace('~', "~0").replace('/', "~1"))
 }
 
-/// Returns group and version as `apiVersion` writes them.
+/// Joins a group and a version into an `apiVersion`.
 pub fn api_version(group: &str, version: &str) -> String {
     if group.is_empty() { version.to_owned() } else { format!("{group}/{version}") }
 }
@@ -82,17 +82,15 @@ impl fmt::Display for ObjectId {
     }
 }
 
-/// An object of a build.
+/// A Kubernetes object in the output of a build.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Object {
-    /// Its identity.
     pub id: ObjectId,
-    /// Its whole value.
     pub value: Value,
 }
 
 impl Object {
-    /// Returns the object a value describes; missing fields read as empty.
+    /// Wraps a manifest. Missing parts of the id become empty strings.
     pub fn new(value: Value) -> Self {
         let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str);
         let api_version = text("/apiVersion").unwrap_or_default();
@@ -107,23 +105,25 @@ impl Object {
         Self { id, value }
     }
 
-    /// Returns whether this is a cluster of the operator.
+    /// Returns whether this is a `PerconaXtraDBCluster`.
     pub fn is_cluster(&self) -> bool {
         self.id.group == PXC_GROUP && self.id.kind == PXC_KIND
     }
 
-    /// Returns the text at a JSON pointer.
+    /// Returns the string at a JSON pointer.
+    // RENAME: string_at
     pub fn text(&self, pointer: &str) -> Option<&str> {
         self.value.pointer(pointer).and_then(Value::as_str)
     }
 
-    /// Returns the name of the Secret that it is, or that an operator makes from it.
+    /// Returns the name of this Secret, or of the Secret that an operator generates from this object.
+    // RENAME: provided_secret_name
     pub fn made_secret(&self) -> Option<&str> {
-        let own = self.id.name.as_str();
+        let name = self.id.name.as_str();
         match self.id.kind.as_str() {
-            "Secret" if self.id.is_secret() => Some(own),
-            "ExternalSecret" => Some(self.text("/spec/target/name").unwrap_or(own)),
-            "SealedSecret" => Some(self.text("/spec/template/metadata/name").unwrap_or(own)),
+            "Secret" if self.id.is_secret() => Some(name),
+            "ExternalSecret" => Some(self.text("/spec/target/name").unwrap_or(name)),
+            "SealedSecret" => Some(self.text("/spec/template/metadata/name").unwrap_or(name)),
             "VaultStaticSecret" | "VaultDynamicSecret" => self.text("/spec/destination/name"),
             _ => None,
         }

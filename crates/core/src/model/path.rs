@@ -1,5 +1,4 @@
-//! Paths inside a repository: relative, normalised, without `..`; parsed once.
-//! Must never name anything outside the tree.
+//! Normalized relative paths that cannot point outside the repository.
 
 use std::fmt;
 
@@ -7,7 +6,7 @@ use serde::Serialize;
 
 use crate::failure::{Failure, refused};
 
-/// A path inside the tree, `/`-separated; the empty path is the top and is shown as `.`.
+/// A `/`-separated path in a Git tree. The top folder is the empty path, which is displayed as `.`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Default)]
 pub struct RepoPath(String);
 
@@ -20,10 +19,7 @@ impl RepoPath {
         Self::default().join(text)
     }
 
-    /// Returns `text` seen from this folder.
-    ///
-    /// # Errors
-    /// As [`Self::parse`].
+    /// Resolves a path relative to this folder. Fails in the same cases as [`Self::parse`].
     pub fn join(&self, text: &str) -> Result<Self, Failure> {
         if text.starts_with('/') || text.contains('\\') || text.chars().any(char::is_control) {
             return Err(refused(format!("path `{}` is not a path inside the repository", text.escape_debug())));
@@ -41,33 +37,35 @@ impl RepoPath {
         Ok(Self(parts.join("/")))
     }
 
-    /// Returns the path as text; the top is the empty text.
+    /// Returns the path, which is empty for the top folder.
     pub fn as_str(&self) -> &str {
         &self.0
     }
 
-    /// Returns the folder this path lies in; the top's is the top.
+    /// Returns the parent folder. The top folder is its own parent.
     #[must_use]
     pub fn parent(&self) -> Self {
         Self(self.0.rsplit_once('/').map_or_else(String::new, |(parent, _)| parent.to_owned()))
     }
 
-    /// Returns the folders that this path lies in, the nearest first.
+    /// Returns all folders that contain this path, starting with its parent.
+    // RENAME: ancestors
     pub fn folders(&self) -> impl Iterator<Item = Self> {
         std::iter::successors(Some(self.clone()), |path| (!path.0.is_empty()).then(|| path.parent())).skip(1)
     }
 
-    /// Returns the last part; the top's is empty.
+    /// Returns the last component, which is empty for the top folder.
     pub fn name(&self) -> &str {
         self.0.rsplit('/').next().unwrap_or_default()
     }
 
-    /// Returns whether this path is `folder` or lies below it.
+    /// Returns whether this path is `folder` or inside it.
     pub fn is_in(&self, folder: &Self) -> bool {
         folder.0.is_empty() || self.0 == folder.0 || self.below(folder).is_some()
     }
 
-    /// Returns what follows `folder/` in this path.
+    /// Returns the rest of this path after `folder/`.
+    // RENAME: relative_to
     pub fn below(&self, folder: &Self) -> Option<&str> {
         if folder.0.is_empty() { Some(&self.0) } else { self.0.strip_prefix(&folder.0)?.strip_prefix('/') }
     }
@@ -101,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn tells_what_lies_below_a_folder() {
+    fn relative_paths_respect_component_boundaries() {
         let top = RepoPath::default();
         let folder = RepoPath::parse("a/b").unwrap();
         assert_eq!(RepoPath::parse("a/b/c").unwrap().below(&folder), Some("c"));

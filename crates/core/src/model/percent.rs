@@ -1,24 +1,25 @@
-//! Percent encoding: texts as parts of a URL, and back. Used where a room writes a URL or takes one apart.
-//! Must never leave a character plain that could end the part it stands in.
+//! Percent-encoding and decoding for parts of URLs.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 
-/// All but what RFC 3986 calls unreserved.
+/// Everything except the unreserved characters of RFC 3986.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-/// The same, slashes left out.
-const IN_PATH: &AsciiSet = &RESERVED.remove(b'/');
+const RESERVED_EXCEPT_SLASH: &AsciiSet = &RESERVED.remove(b'/');
 
-/// Returns a text as one segment of a path, or one value of a query.
+/// Encodes one path segment or query value.
+// RENAME: encode_segment
 pub fn segment(text: &str) -> String {
     utf8_percent_encode(text, RESERVED).to_string()
 }
 
-/// Returns a text as a path, whose slashes stay.
+/// Encodes a path and keeps its slashes.
+// RENAME: encode_path
 pub fn path(text: &str) -> String {
-    utf8_percent_encode(text, IN_PATH).to_string()
+    utf8_percent_encode(text, RESERVED_EXCEPT_SLASH).to_string()
 }
 
-/// Returns a text as it is meant; what is encoded badly stays, what is no UTF-8 becomes U+FFFD.
+/// Decodes `text`. Malformed escapes are kept, and invalid UTF-8 becomes U+FFFD.
+// RENAME: percent_decode
 pub fn decoded(text: &str) -> String {
     percent_decode_str(text).decode_utf8_lossy().into_owned()
 }
@@ -28,14 +29,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_segment_holds_no_slash_and_a_path_keeps_its_own() {
+    fn slashes_are_encoded_in_segments_but_not_in_paths() {
         assert_eq!(segment("leeward/a b#ö~._-"), "leeward%2Fa%20b%23%C3%B6~._-");
         assert_eq!(path("leeward/a b#ö~._-"), "leeward/a%20b%23%C3%B6~._-");
         assert_eq!(decoded(&segment("leeward/a b#ö%")), "leeward/a b#ö%");
     }
 
     #[test]
-    fn what_is_encoded_badly_stays_as_it_is() {
+    fn decoding_tolerates_malformed_input() {
         assert_eq!(decoded("p%40ss %zz %4"), "p@ss %zz %4");
         assert_eq!(decoded("%ff"), "\u{fffd}");
     }

@@ -1,42 +1,46 @@
-//! What a probe of a storage came to: lines as clients log them, and which of them say what the probe itself found. Programs
-//! read the findings; the sentences are for people, and for folders of evidence, which keep nothing else.
+//! The log of a probe, which is a series of test requests to an S3 storage.
+//!
+//! Some lines imitate the log of an S3 client. The others are the probe's own conclusions and carry a [`ProbeFinding`].
+//! `diagnose --save` stores only the text, so the findings are recovered from it when it is loaded.
 
 use std::collections::BTreeMap;
 
-/// What a probe found.
+/// The meaning of a line in which the probe reports its own result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ProbeFinding {
-    /// Where it asked, with which keys, what it left behind: nothing to be judged.
+    /// Background, such as the endpoint, the keys used or an object left behind.
     Context,
-    /// Its steps, in short.
+    /// A short list of the probe's steps.
     Summary,
-    /// What has to be known, and is no trouble.
+    /// A remark that is not an error.
     Note,
-    /// A server of S3 answers.
+    /// An S3 server responded.
+    // RENAME: Responds
     Answers,
-    /// Every question was answered as it should be; nothing was written.
+    /// All requests succeeded. Writing was not tested.
     ReadsWork,
-    /// Every question was answered as it should be, and an object was written, read and removed.
+    /// All requests succeeded, including writing, reading and deleting an object.
     WritesWork,
-    /// An answer was the error of a server.
+    /// A request got a server error.
     ServerErrors,
-    /// A question had no answer.
+    /// A request got no response.
     Unanswered,
-    /// What answers is no server of S3.
+    /// The server that responded is not an S3 server.
     NotS3,
-    /// The keys are those of whoever ran it, and perhaps not the storage's.
+    /// The keys came from the user's environment and may differ from those of the storage.
+    // RENAME: EnvironmentKeys
     BorrowedKeys,
     /// No schedule and no collector uses the storage.
     UnusedStorage,
     /// A setting of the storage cannot be used.
     WrongSetting,
-    /// The clocks are further apart than signatures bear.
+    /// The clock skew is too large for signed requests.
     ClockDiffers,
 }
 
-/// How the line of each finding starts and ends in a folder of evidence. These are a file format: released versions wrote
-/// them. Of several that fit the first counts.
-const SAVED: [(ProbeFinding, &str, &str); 13] = [
+/// The prefix and suffix of each finding's line. The first match wins. Do not change them: released versions have
+/// written them to saved evidence.
+const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [
     (ProbeFinding::Summary, "probe: summary ", ""),
     (ProbeFinding::Note, "probe: to be known: ", ""),
     (ProbeFinding::Answers, "probe: the endpoint answers", ""),
@@ -53,57 +57,60 @@ const SAVED: [(ProbeFinding, &str, &str); 13] = [
 ];
 
 impl ProbeFinding {
-    /// Returns how its line starts.
+    // RENAME: line_prefix
     pub fn start(self) -> &'static str {
-        SAVED.iter().find(|(finding, ..)| *finding == self).map_or("", |(_, start, _)| start)
+        LINE_FORMATS.iter().find(|(finding, ..)| *finding == self).map_or("", |(_, prefix, _)| prefix)
     }
 }
 
 /// The log of a probe.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct ProbeLog {
-    /// Its lines.
     lines: Vec<String>,
-    /// What they say, by their numbers from 1, where the probe itself says it.
+    /// The findings by line number, starting at 1.
     findings: BTreeMap<usize, ProbeFinding>,
-    /// The region that the server says is its own; not saved.
+    /// The region that the server reported. It is not saved.
     pub region: Option<String>,
 }
 
 impl ProbeLog {
-    /// Adds a line, which whatever is quoted in it never makes two.
+    /// Appends a line. Control characters become spaces, so quoted input cannot start another line.
+    // RENAME: push_line
     pub fn line(&mut self, line: impl Into<String>) {
         self.lines.push(line.into().replace(char::is_control, " "));
     }
 
-    /// Adds a finding with what it is about.
-    pub fn finding(&mut self, finding: ProbeFinding, about: &str) {
-        let end = SAVED.iter().find(|(known, ..)| *known == finding).map_or("", |(.., end)| end);
-        self.line(format!("{}{about}{end}", finding.start()));
+    /// Appends the line for a finding, with `detail` between its prefix and suffix.
+    // RENAME: push_finding
+    pub fn finding(&mut self, finding: ProbeFinding, detail: &str) {
+        let suffix = LINE_FORMATS.iter().find(|(known, ..)| *known == finding).map_or("", |(.., suffix)| suffix);
+        self.line(format!("{}{detail}{suffix}", finding.start()));
         self.findings.insert(self.lines.len(), finding);
     }
 
-    /// Adds another log behind this one.
     #[must_use]
+    // RENAME: followed_by
     pub fn then(mut self, other: Self) -> Self {
-        let before = self.lines.len();
-        self.findings.extend(other.findings.into_iter().map(|(number, finding)| (number + before, finding)));
+        let offset = self.lines.len();
+        self.findings.extend(other.findings.into_iter().map(|(number, finding)| (number + offset, finding)));
         self.lines.extend(other.lines);
         self
     }
 
-    /// Reads a log from a folder of evidence.
+    /// Parses the output of [`Self::text`].
+    // RENAME: from_saved_text
     pub fn saved(text: &str) -> Self {
         let finding = |line: &str| {
-            let fits = |(_, start, end): &&(ProbeFinding, &str, &str)| line.starts_with(start) && line.ends_with(end);
-            SAVED.iter().find(fits).map(|(finding, ..)| *finding)
+            let is_match =
+                |(_, prefix, suffix): &&(ProbeFinding, &str, &str)| line.starts_with(prefix) && line.ends_with(suffix);
+            LINE_FORMATS.iter().find(is_match).map(|(finding, ..)| *finding)
         };
         let lines: Vec<String> = text.lines().map(str::to_owned).collect();
         let findings = (1..).zip(&lines).filter_map(|(number, line)| Some((number, finding(line)?))).collect();
         Self { lines, findings, region: None }
     }
 
-    /// Returns the text, as a folder of evidence keeps it.
+    /// Returns the log in the form in which it is saved.
     pub fn text(&self) -> String {
         self.lines.iter().flat_map(|line| [line.as_str(), "\n"]).collect()
     }
@@ -113,7 +120,7 @@ impl ProbeLog {
         (1..).zip(&self.lines).map(|(number, line)| (line.as_str(), self.findings.get(&number).copied()))
     }
 
-    /// Returns the log with other texts for the same lines.
+    /// Applies `mask` to each line and keeps the findings.
     #[must_use]
     pub fn masked(&self, mask: impl Fn(&str) -> String) -> Self {
         Self { lines: self.lines.iter().map(|line| mask(line)).collect(), ..self.clone() }
@@ -125,9 +132,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_finding_is_read_again_from_what_is_saved() {
+    fn findings_survive_saving_and_loading() {
         let mut log = ProbeLog::default();
-        for (finding, ..) in SAVED {
+        for (finding, ..) in LINE_FORMATS {
             log.finding(finding, "");
         }
         log.line("list with the key: 200 probe: the endpoint answers");

@@ -1,5 +1,4 @@
-//! Kubernetes quantities: amounts of storage, parsed once and compared in bytes; any others, compared as exact numbers.
-//! Must round as Kubernetes does and never through floating point.
+//! Parses Kubernetes quantities such as `500Gi`, with integer arithmetic and the rounding that Kubernetes uses.
 
 use std::fmt;
 
@@ -7,39 +6,36 @@ use serde::Serialize;
 
 use crate::failure::{Failure, refused};
 
-/// An amount of storage: the text as written and its bytes, rounded up.
+/// A storage size, with its original spelling and its value rounded up to whole bytes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Quantity {
-    /// As written.
     text: String,
     bytes: u128,
 }
 
-/// Suffixes of powers of 1024, and of powers of 1000 from a billionth on (Kubernetes API reference, "Quantity").
-const BINARY: [&str; 6] = ["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
-const DECIMAL: [&str; 10] = ["n", "u", "m", "", "k", "M", "G", "T", "P", "E"];
+/// The powers of 1024, starting at 2^10 (Kubernetes API reference, "Quantity").
+const BINARY_SUFFIXES: [&str; 6] = ["Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
+/// The powers of 1000, starting at 10^-9.
+const DECIMAL_SUFFIXES: [&str; 10] = ["n", "u", "m", "", "k", "M", "G", "T", "P", "E"];
 
-/// A unit in billionths.
-const NANO: u128 = 1_000_000_000;
+const NANOS_PER_UNIT: u128 = 1_000_000_000;
 
 impl Quantity {
     /// Parses a positive quantity such as `500Gi` or `1.5T`.
-    ///
-    /// # Errors
-    /// Refuses anything else.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let bytes = bytes(text).filter(|bytes| *bytes > 0);
-        let fact = || refused(format!("size `{}` is not a quantity like `500Gi`", text.escape_debug()));
-        Ok(Self { text: text.to_owned(), bytes: bytes.ok_or_else(fact)? })
+        let bytes = parse_bytes(text).filter(|bytes| *bytes > 0);
+        let invalid = || refused(format!("size `{}` is not a quantity like `500Gi`", text.escape_debug()));
+        Ok(Self { text: text.to_owned(), bytes: bytes.ok_or_else(invalid)? })
     }
 
     pub fn bytes(&self) -> u128 {
         self.bytes
     }
 
-    /// Returns `n` times this, in GiB rounded up, for people.
-    pub fn times_in_gib(&self, n: u128) -> u128 {
-        (self.bytes.saturating_mul(n)).div_ceil(1 << 30)
+    /// Returns the total size of `count` such volumes, rounded up to GiB.
+    // RENAME: total_gib
+    pub fn times_in_gib(&self, count: u128) -> u128 {
+        (self.bytes.saturating_mul(count)).div_ceil(1 << 30)
     }
 }
 
@@ -49,37 +45,56 @@ impl fmt::Display for Quantity {
     }
 }
 
-/// Returns the bytes a text means, rounded up; a size has neither sign nor exponent, and no part of a byte as its unit.
-fn bytes(text: &str) -> Option<u128> {
-    let (number, suffix) = split(text);
+/// Parses a size and rounds it up to whole bytes. Exponents and units smaller than a byte are rejected.
+fn parse_bytes(text: &str) -> Option<u128> {
+    let (number, suffix) = split_suffix(text);
     let is_size = !number.starts_with('.') && !number.ends_with('.') && !suffix.ends_with(|c: char| c.is_ascii_digit());
-    let nanos = nanos(text).filter(|_| is_size && !matches!(suffix, "n" | "u" | "m"))?;
-    Some(u128::try_from(nanos).ok()?.div_ceil(NANO))
+    if !is_size || matches!(suffix, "n" | "u" | "m") {
+        return None;
+    }
+
+    let nanos = nanos(text)?;
+    Some(u128::try_from(nanos).ok()?.div_ceil(NANOS_PER_UNIT))
 }
 
-/// Returns what a quantity of any kind (`1Gi`, `500m`, `-2`, `1e3`) means, in billionths, rounded away from zero as
-/// Kubernetes rounds, and with a binary suffix at most 2^63-1 units; `None` if it is not a quantity or too large to tell.
+/// Parses any quantity (`1Gi`, `500m`, `-2`, `1e3`) into billionths, or returns `None` if it is invalid or overflows.
+///
+/// Like Kubernetes, this rounds away from zero and caps a quantity with a binary suffix at 2^63-1 units.
+// RENAME: parse_nanos
 pub fn nanos(text: &str) -> Option<i128> {
-    let (number, suffix) = split(text.strip_prefix(['+', '-']).unwrap_or(text));
-    let binary = (1..).zip(BINARY).find(|(_, name)| *name == suffix).map(|(place, _)| (10 * place, 0));
-    let decimal = || (-3..).zip(DECIMAL).find(|(_, name)| *name == suffix).map(|(place, _)| (0, 3 * place));
-    let exponent = || Some((0, suffix.strip_prefix(['e', 'E'])?.parse().ok()?));
-    let (two, ten): (u32, i32) = binary.or_else(decimal).or_else(exponent)?;
+    let (number, suffix) = split_suffix(text.strip_prefix(['+', '-']).unwrap_or(text));
+    let (power_of_two, power_of_ten) = parse_suffix(suffix)?;
+
+    // Read the number as an integer, and account for the decimal point in the exponent.
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits = [whole, fraction.trim_end_matches('0')].concat();
     let digits = if digits.is_empty() && number.contains('0') { 0 } else { digits.parse::<u128>().ok()? };
-    let places = i32::try_from(fraction.trim_end_matches('0').len()).ok()?;
-    let shift = ten.checked_add(9)?.checked_sub(places)?;
+    let decimal_places = i32::try_from(fraction.trim_end_matches('0').len()).ok()?;
+
+    let shift = power_of_ten.checked_add(9)?.checked_sub(decimal_places)?;
     let power = 10u128.checked_pow(shift.unsigned_abs())?;
-    let size = digits.checked_mul(1 << two)?;
+    let size = digits.checked_mul(1 << power_of_two)?;
     let nanos = if shift < 0 { size.div_ceil(power) } else { size.checked_mul(power)? };
-    let most = if two > 0 { u128::from(i64::MAX.unsigned_abs()) * NANO } else { u128::MAX };
-    let nanos = i128::try_from(nanos.min(most)).ok()?;
+
+    let max = if power_of_two > 0 { u128::from(i64::MAX.unsigned_abs()) * NANOS_PER_UNIT } else { u128::MAX };
+    let nanos = i128::try_from(nanos.min(max)).ok()?;
     Some(if text.starts_with('-') { -nanos } else { nanos })
 }
 
-/// Splits a text into its number and its suffix.
-fn split(text: &str) -> (&str, &str) {
+/// Returns `(a, b)` for a suffix that multiplies by 2^a * 10^b.
+fn parse_suffix(suffix: &str) -> Option<(u32, i32)> {
+    if let Some((power, _)) = (1..).zip(BINARY_SUFFIXES).find(|(_, name)| *name == suffix) {
+        return Some((10 * power, 0));
+    }
+    if let Some((power, _)) = (-3..).zip(DECIMAL_SUFFIXES).find(|(_, name)| *name == suffix) {
+        return Some((0, 3 * power));
+    }
+
+    let exponent = suffix.strip_prefix(['e', 'E'])?.parse().ok()?;
+    Some((0, exponent))
+}
+
+fn split_suffix(text: &str) -> (&str, &str) {
     text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.').unwrap_or(text.len()))
 }
 
@@ -98,8 +113,9 @@ mod tests {
             assert!(Quantity::parse(bad).is_err(), "{bad}");
         }
     }
+
     #[test]
-    fn tells_equal_quantities_however_they_are_written() {
+    fn different_spellings_of_a_quantity_are_equal() {
         let same = [
             ["1Gi", "1024Mi", "1073741824"],
             ["0.5", "500m", ".5"],
@@ -113,11 +129,11 @@ mod tests {
         ];
         for group in same {
             let nanos = group.map(nanos);
-            assert!(nanos[0].is_some() && nanos.iter().all(|one| *one == nanos[0]), "{group:?} {nanos:?}");
+            assert!(nanos[0].is_some() && nanos.iter().all(|value| *value == nanos[0]), "{group:?} {nanos:?}");
         }
-        let apart =
+        let distinct =
             ["1", "1k", "1Ki", "1m", "1M", "-1", "1.1", "0.3Gi", "9223372036854775807", "1Ei", "1E", "1e-9"].map(nanos);
-        assert_eq!(std::collections::BTreeSet::from(apart).len(), apart.len());
+        assert_eq!(std::collections::BTreeSet::from(distinct).len(), distinct.len());
         for bad in
             ["", ".", "-", "1.2.3", "Gi", "1 Gi", "1ki", "1e", "1e1.5", "--1", "+-1", "0x1", "1e99999999999", "٣"]
         {

@@ -29,6 +29,7 @@ impl Revision {
     }
 
     /// Describes the revision for a message.
+    // RENAME: describe
     pub fn words(&self) -> String {
         match self {
             Self::Fixed(description) => description.clone(),

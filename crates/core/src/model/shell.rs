@@ -1,10 +1,12 @@
-//! Text as one word of a POSIX shell, and the commands of hints: those are typed, and what they name comes from a repository.
-//! Must never let a name act: neither on the shell nor as an option.
+//! Helpers for putting untrusted names into commands that the user will paste into a shell.
+//!
+//! The names come from a repository. They must not be interpreted as shell syntax or as options.
 
 use std::path::Path;
 
 use super::object::ObjectId;
-pub use crate::suggestion::quoted; // MOVED
+pub use crate::suggestion::quoted;
+use crate::suggestion::{Arguments, SuggestedCommand}; // MOVED
 
 /// Returns prose as a comment without shell syntax. An interactive zsh does not treat a pasted `#` line as a comment.
 pub fn comment(text: &str) -> String {
@@ -21,31 +23,58 @@ pub fn comment(text: &str) -> String {
     "# ".chars().chain(inert).collect()
 }
 
-/// Returns a text as one word that a command does not take for an option; none where it would: what is named so cannot be
-/// named on a command line, and no API server takes such a name.
+/// Returns whether a program would read `text` as an operand instead of an option. This holds for all valid DNS names.
+pub fn is_safe_operand(text: &str) -> bool {
+    !text.starts_with('-')
+}
+
+/// Quotes `text` as one shell word, or returns `None` if it looks like an option.
+// RENAME: quoted_operand
 pub fn operand(text: &str) -> Option<String> {
-    (!text.starts_with('-')).then(|| quoted(text))
+    is_safe_operand(text).then(|| quoted(text))
 }
 
-/// Returns the command that does something to an object: its kind, its name and its namespace; none where one of them would
-/// be taken for an option.
+/// Returns `kubectl VERB KIND NAME [-n NAMESPACE]`, or `None` if one of the values looks like an option.
+pub fn kubectl_command(
+    verb: &'static str,
+    kind: &str,
+    name: &str,
+    namespace: Option<&str>,
+) -> Option<SuggestedCommand> {
+    Some(SuggestedCommand::kubectl(verb).append(&object_arguments(kind, name, namespace)?))
+}
+
+/// Returns [`kubectl_command`] for an object.
+pub fn kubectl_command_for(verb: &'static str, id: &ObjectId) -> Option<SuggestedCommand> {
+    kubectl_command(verb, &qualified_kind(id), &id.name, id.namespace.as_deref())
+}
+
+/// Returns [`kubectl_command`] as a shell line.
 pub fn kubectl(verb: &str, (kind, name, namespace): (&str, &str, Option<&str>)) -> Option<String> {
-    let kind = operand(&kind.to_lowercase())?;
-    let name = operand(name)?;
-    let place = match namespace {
-        Some(namespace) => format!(" -n {}", operand(namespace)?),
-        None => String::new(),
-    };
-    Some(format!("kubectl {verb} {kind} {name}{place}"))
+    Some(format!("kubectl {verb} {}", object_arguments(kind, name, namespace)?))
 }
 
-/// Returns the same for an object by its identity; its group tells its kind from others of that name.
+/// Returns [`kubectl_command_for`] as a line for a shell script.
+// RENAME: kubectl_line
 pub fn kubectl_of(verb: &str, id: &ObjectId) -> Option<String> {
-    let kind = if id.group.is_empty() { id.kind.clone() } else { format!("{}.{}", id.kind, id.group) };
-    kubectl(verb, (&kind, &id.name, id.namespace.as_deref()))
+    let arguments = object_arguments(&qualified_kind(id), &id.name, id.namespace.as_deref())?;
+    Some(format!("kubectl {verb} {arguments}"))
 }
 
-/// Returns `git`, with the option that names its repository unless that is where one stands.
+fn object_arguments(kind: &str, name: &str, namespace: Option<&str>) -> Option<Arguments> {
+    if ![kind, name].into_iter().chain(namespace).all(is_safe_operand) {
+        return None;
+    }
+
+    Some(Arguments::new().operand(kind.to_lowercase()).operand(name).optional_flag("-n", namespace))
+}
+
+/// Returns `KIND.GROUP`, because several API groups can have a kind with the same name.
+fn qualified_kind(id: &ObjectId) -> String {
+    if id.group.is_empty() { id.kind.clone() } else { format!("{}.{}", id.kind, id.group) }
+}
+
+/// Returns `git -C REPO`, or only `git` for the current directory.
 pub fn git_in(repo: &Path) -> String {
     if repo == Path::new(".") { "git".to_owned() } else { format!("git -C {}", quoted(&repo.to_string_lossy())) }
 }
@@ -55,20 +84,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_command_takes_a_name_for_an_option() {
-        let of = |group: &str, kind: &str, namespace: Option<&str>, name: &str| {
+    fn names_that_look_like_options_are_rejected() {
+        let get_command = |group: &str, kind: &str, namespace: Option<&str>, name: &str| {
             let group = group.to_owned();
             let kind = kind.to_owned();
             let name = name.to_owned();
             let namespace = namespace.map(str::to_owned);
-            kubectl_of("get", &ObjectId { group, version: "v1".to_owned(), kind, namespace, name })
+            let id = ObjectId { group, version: "v1".to_owned(), kind, namespace, name };
+            kubectl_command_for("get", &id).map(|command| command.to_string())
         };
-        let shown = |hint: &str| Some(hint.to_owned());
-        assert_eq!(of("", "ConfigMap", Some("a"), "x"), shown("kubectl get configmap x -n a"));
-        assert_eq!(of("apps", "Deployment", None, "x; reboot"), shown("kubectl get deployment.apps 'x; reboot'"));
-        assert_eq!(of("", "ConfigMap", Some("a"), "--server=http://evil"), None);
-        assert_eq!(of("", "-s", Some("a"), "x"), None);
-        assert_eq!(of("", "ConfigMap", Some("--token"), "x"), None);
+        let line = |hint: &str| Some(hint.to_owned());
+        assert_eq!(get_command("", "ConfigMap", Some("a"), "x"), line("kubectl get configmap x -n a"));
+        assert_eq!(
+            get_command("apps", "Deployment", None, "x; reboot"),
+            line("kubectl get deployment.apps 'x; reboot'")
+        );
+        assert_eq!(get_command("", "ConfigMap", Some("a"), "--server=http://evil"), None);
+        assert_eq!(get_command("", "-s", Some("a"), "x"), None);
+        assert_eq!(get_command("", "ConfigMap", Some("--token"), "x"), None);
         assert_eq!(operand("--all"), None);
     }
 }

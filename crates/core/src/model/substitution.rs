@@ -1,5 +1,6 @@
-//! Flux' post-build substitution: `${name}` in the built objects (`kustomize_varsub.go` and `envsubst` of fluxcd/pkg).
-//! Must never guess a variable that another object gives: what is not known stays as it is written.
+//! Simulates Flux's post-build substitution of `${name}` (`kustomize_varsub.go` and `envsubst` in fluxcd/pkg).
+//!
+//! A string stays unchanged if one of its variables is unknown, for example because it comes from a Secret.
 
 use std::collections::BTreeMap;
 
@@ -7,141 +8,164 @@ use serde_json::Value;
 
 use super::object::below;
 
-/// Switches the substitution of one object off, as a label or an annotation with the value `disabled`.
-const SWITCH: &str = "kustomize.toolkit.fluxcd.io~1substitute";
+/// The label or annotation that turns off substitution with the value `disabled`, escaped for a JSON pointer.
+const OPT_OUT_KEY: &str = "kustomize.toolkit.fluxcd.io~1substitute";
 
-/// Variables that are filled in after the build.
+/// The variables of a Flux Kustomization's `spec.postBuild`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Substitution {
-    /// Those with a known value.
+    /// The variables whose values are known.
     pub variables: BTreeMap<String, String>,
-    /// Objects that give more, such as `Secret/keys`.
+    /// The objects that may define more variables, such as `Secret/keys`.
+    // RENAME: sources
     pub from: Vec<String>,
 }
 
-/// A text with a variable that cannot be filled in.
+/// A field with a variable that cannot be substituted.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: UnresolvedField
 pub struct Unfilled {
-    /// JSON pointer to it.
+    /// The JSON pointer to the field.
     pub pointer: String,
+    // RENAME: reason
     pub why: String,
-    /// Whether Flux has no value either: it then refuses the whole build.
+    /// Whether Flux has no value either, which makes it reject the whole build.
     pub is_unset: bool,
 }
 
-/// Why a text cannot be filled in, and whether Flux cannot either.
-type Fault = (String, bool);
+/// The reason why a string cannot be expanded.
+enum ExpansionError {
+    /// leeward cannot predict the result.
+    Unknown(String),
+    /// The variable has no value, so Flux fails too.
+    Unset(String),
+}
+
+impl ExpansionError {
+    fn into_field(self, pointer: String) -> Unfilled {
+        match self {
+            Self::Unknown(reason) => Unfilled { pointer, why: reason, is_unset: false },
+            Self::Unset(reason) => Unfilled { pointer, why: reason, is_unset: true },
+        }
+    }
+}
 
 impl Substitution {
-    /// Returns what `spec.postBuild` substitutes; `None` if Flux leaves all texts as they are.
+    /// Parses `spec.postBuild`. Returns `None` if Flux would skip substitution.
+    // RENAME: from_post_build
     pub fn of(post_build: &Value) -> Option<Self> {
-        let given = post_build.get("substitute").and_then(Value::as_object).into_iter().flatten();
+        let inline = post_build.get("substitute").and_then(Value::as_object).into_iter().flatten();
         let from = post_build.get("substituteFrom").and_then(Value::as_array).into_iter().flatten();
         let text = |entry: &Value, name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default().to_owned();
-        let found = Self {
-            variables: given.filter_map(|(name, value)| Some((name.clone(), one_line(value.as_str()?)))).collect(),
+        let substitution = Self {
+            variables: inline.filter_map(|(name, value)| Some((name.clone(), one_line(value.as_str()?)))).collect(),
             from: from.map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name"))).collect(),
         };
         let is_always = post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
-        (is_always || !found.variables.is_empty() || !found.from.is_empty()).then_some(found)
+        (is_always || !substitution.variables.is_empty() || !substitution.from.is_empty()).then_some(substitution)
     }
 
-    /// Fills in the variables of an object; returns what could not be told.
+    /// Substitutes the variables in an object, and returns the fields that remain unresolved.
+    // RENAME: apply
     pub fn fill(&self, object: &mut Value) -> Vec<Unfilled> {
-        let is_off = |of: &str| object.pointer(&format!("/metadata/{of}/{SWITCH}")) == Some(&Value::from("disabled"));
-        let mut unfilled = Vec::new();
-        if !is_off("annotations") && !is_off("labels") {
-            self.walk(object, "", &mut unfilled);
+        let is_disabled_in = |section: &str| {
+            object.pointer(&format!("/metadata/{section}/{OPT_OUT_KEY}")) == Some(&Value::from("disabled"))
+        };
+        let mut unresolved = Vec::new();
+        if !is_disabled_in("annotations") && !is_disabled_in("labels") {
+            self.substitute_recursively(object, "", &mut unresolved);
         }
-        unfilled
+        unresolved
     }
 
-    /// Returns a text with its variables filled in; one that cannot be told stays as it is.
+    /// Substitutes the variables in a string, or returns it unchanged if one of them is unknown.
+    // RENAME: apply_to_str
     pub fn text(&self, text: &str) -> String {
-        self.filled(text).unwrap_or_else(|_| text.to_owned())
+        self.expand(text).unwrap_or_else(|_| text.to_owned())
     }
 
-    /// Fills in every text below a place.
-    fn walk(&self, value: &mut Value, pointer: &str, unfilled: &mut Vec<Unfilled>) {
+    fn substitute_recursively(&self, value: &mut Value, pointer: &str, unresolved: &mut Vec<Unfilled>) {
         match value {
             Value::Object(fields) => {
                 if fields.keys().any(|key| key.contains("${")) {
                     for key in fields.keys() {
-                        if let Err((why, is_unset)) = self.filled(key) {
-                            unfilled.push(Unfilled { pointer: below(pointer, key), why, is_unset });
+                        if let Err(error) = self.expand(key) {
+                            unresolved.push(error.into_field(below(pointer, key)));
                         }
                     }
 
-                    let named = std::mem::take(fields).into_iter();
-                    *fields = named.map(|(key, below)| (self.filled(&key).unwrap_or(key), below)).collect();
+                    let entries = std::mem::take(fields).into_iter();
+                    *fields = entries.map(|(key, child)| (self.expand(&key).unwrap_or(key), child)).collect();
                 }
                 for (key, value) in fields {
-                    self.walk(value, &below(pointer, key), unfilled);
+                    self.substitute_recursively(value, &below(pointer, key), unresolved);
                 }
             }
             Value::Array(items) => {
                 for (index, item) in items.iter_mut().enumerate() {
-                    self.walk(item, &format!("{pointer}/{index}"), unfilled);
+                    self.substitute_recursively(item, &format!("{pointer}/{index}"), unresolved);
                 }
             }
-            Value::String(text) if text.contains('$') => match self.filled(text) {
-                Ok(new) if new != *text => *value = retyped(text, new),
+            Value::String(text) if text.contains('$') => match self.expand(text) {
+                Ok(new) if new != *text => *value = reparse_scalar(text, new),
                 Ok(_) => {}
-                Err((why, is_unset)) => unfilled.push(Unfilled { pointer: pointer.to_owned(), why, is_unset }),
+                Err(error) => unresolved.push(error.into_field(pointer.to_owned())),
             },
             _ => {}
         }
     }
 
-    /// Returns the text with its variables filled in.
-    fn filled(&self, text: &str) -> Result<String, Fault> {
-        let mut out = String::new();
+    fn expand(&self, text: &str) -> Result<String, ExpansionError> {
+        let mut expanded = String::new();
         let mut rest = text;
-        while let Some(at) = rest.find('$') {
-            out.push_str(&rest[..at]);
-            rest = &rest[at..];
+        while let Some(dollar) = rest.find('$') {
+            expanded.push_str(&rest[..dollar]);
+            rest = &rest[dollar..];
             if rest.starts_with("$$") {
-                out.push('$');
+                expanded.push('$');
                 rest = &rest[2..];
-            } else if let Some(inner) = rest.strip_prefix("${") {
-                let end = inner.find('}').ok_or_else(|| ("`${` without an end".to_owned(), false))?;
-                out.push_str(&self.variable(&inner[..end])?);
-                rest = &inner[end + 1..];
+            } else if let Some(expression) = rest.strip_prefix("${") {
+                let end =
+                    expression.find('}').ok_or_else(|| ExpansionError::Unknown("`${` without an end".to_owned()))?;
+                expanded.push_str(&self.evaluate(&expression[..end])?);
+                rest = &expression[end + 1..];
             } else {
-                out.push('$');
+                expanded.push('$');
                 rest = &rest[1..];
             }
         }
-        out.push_str(rest);
-        Ok(out)
+        expanded.push_str(rest);
+        Ok(expanded)
     }
 
-    /// Returns the value of one variable: `name`, `name:=default`, `name:-default` and the like.
-    fn variable(&self, inner: &str) -> Result<String, Fault> {
-        let end = inner.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(inner.len());
-        let (name, rest) = inner.split_at(end);
+    /// Evaluates the text between `${` and `}`, such as `name`, `name:=default` or `name:-default`.
+    fn evaluate(&self, expression: &str) -> Result<String, ExpansionError> {
+        let end = expression.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(expression.len());
+        let (name, rest) = expression.split_at(end);
         let default = rest.strip_prefix(':').unwrap_or(rest).strip_prefix(['-', '=', '+', '?']);
-        let is_plain = default.map_or(rest.is_empty(), |default| !default.contains(['$', '{']));
-        if name.is_empty() || !is_plain {
-            let why = format!("Flux replaces `${{{inner}}}` after the build, in a way that leeward does not evaluate");
-            return Err((why, false));
+        let is_supported = default.map_or(rest.is_empty(), |default| !default.contains(['$', '{']));
+        if name.is_empty() || !is_supported {
+            let reason =
+                format!("Flux replaces `${{{expression}}}` after the build, in a way that leeward does not evaluate");
+            return Err(ExpansionError::Unknown(reason));
         }
         match (self.variables.get(name), default) {
             (Some(value), _) if !value.is_empty() => Ok(value.clone()),
             (None, _) if !self.from.is_empty() => {
-                Err((format!("Flux replaces `${{{name}}}` after the build, from {}", self.from.join(", ")), false))
+                let sources = self.from.join(", ");
+                Err(ExpansionError::Unknown(format!("Flux replaces `${{{name}}}` after the build, from {sources}")))
             }
             (_, Some(default)) => Ok(default.to_owned()),
             (Some(_), None) => Ok(String::new()),
-            (None, None) => Err((
-                format!("`${{{name}}}` has neither a value nor a default: Flux 2.9 and newer refuse the build"),
-                true,
-            )),
+            (None, None) => Err(ExpansionError::Unset(format!(
+                "`${{{name}}}` has neither a value nor a default: Flux 2.9 and newer refuse the build"
+            ))),
         }
     }
 }
 
-/// Returns the first variable in a value, keys included: from `${` to its end.
+/// Returns the first `${...}` in the keys and strings of a value, cut to 40 characters.
+// RENAME: find_variable
 pub fn variable_in(value: &Value) -> Option<String> {
     let text = value.to_string();
     let from = text.find("${")?;
@@ -149,13 +173,14 @@ pub fn variable_in(value: &Value) -> Option<String> {
     Some(text[from..end].chars().take(40).collect())
 }
 
-/// Returns a value as Flux takes it: without line breaks.
+/// Removes line breaks, as Flux does in the value of a variable.
+// RENAME: remove_newlines
 pub fn one_line(value: &str) -> String {
     value.replace('\n', "")
 }
 
-/// Returns the new value of a text. What was a plain text in the built YAML is read again and may become a number.
-fn retyped(old: &str, new: String) -> Value {
+/// Flux parses the YAML again after substitution, so a string that was one variable can become a number, boolean or null.
+fn reparse_scalar(old: &str, new: String) -> Value {
     let is_whole = old.starts_with("${") && old.find('}') == Some(old.len() - 1);
     match serde_json::from_str::<Value>(&new) {
         Ok(value) if is_whole && (value.is_number() || value.is_boolean() || value.is_null()) => value,
@@ -169,26 +194,26 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn fills_in_simple_forms_and_is_unsure_of_the_rest() {
+    fn substitutes_simple_expressions_and_reports_the_rest() {
         let post_build = json!({"substitute": {"n": "3", "host": "min\nio", "empty": ""}});
-        let mut by = Substitution::of(&post_build).unwrap();
+        let mut substitution = Substitution::of(&post_build).unwrap();
         let object = json!({"a": "${n}", "b": "http://${host}:9000/$${x}", "c": "${other}", "d": "${m:=5}", "e": "$1",
             "${host}": "${empty-x}${empty}", "f": ["${n/3/4}"]});
         let mut value = object.clone();
-        let unfilled = by.fill(&mut value);
-        let want = json!({"a": 3, "b": "http://minio:9000/${x}", "c": "${other}", "d": 5, "e": "$1", "minio": "x",
+        let unresolved = substitution.fill(&mut value);
+        let expected = json!({"a": 3, "b": "http://minio:9000/${x}", "c": "${other}", "d": 5, "e": "$1", "minio": "x",
             "f": ["${n/3/4}"]});
-        assert_eq!(value, want);
-        let found: Vec<_> = unfilled.iter().map(|one| (one.pointer.as_str(), one.is_unset)).collect();
-        assert_eq!(found, [("/c", true), ("/f/0", false)]);
-        // Another object may give them, also those with a default.
-        by.from = vec!["Secret/keys".to_owned()];
-        let unfilled = by.fill(&mut object.clone());
-        assert!(unfilled.iter().any(|one| one.pointer == "/d") && unfilled.iter().all(|one| !one.is_unset));
+        assert_eq!(value, expected);
+        let fields: Vec<_> = unresolved.iter().map(|field| (field.pointer.as_str(), field.is_unset)).collect();
+        assert_eq!(fields, [("/c", true), ("/f/0", false)]);
+        // The Secret could define any variable, including one that has a default.
+        substitution.from = vec!["Secret/keys".to_owned()];
+        let unresolved = substitution.fill(&mut object.clone());
+        assert!(unresolved.iter().any(|field| field.pointer == "/d") && unresolved.iter().all(|field| !field.is_unset));
     }
 
     #[test]
-    fn leaves_texts_alone_where_flux_does() {
+    fn skips_substitution_when_flux_does() {
         assert_eq!(Substitution::of(&json!({"substitute": {}})), None);
         let always = Substitution::of(&json!({"substituteStrategy": "Always"})).unwrap();
         let mut object =

@@ -1,5 +1,6 @@
-//! Targets: what `--to` names. Parsed once, so that what reaches the plan is usable.
-//! Must never hold a key: Secrets are named, not read.
+//! A validated target: the new destination for backups that `--to` selects.
+//!
+//! A target refers to Secrets by name and never contains a key.
 
 use serde::Serialize;
 use serde_json::{Map, Value, json};
@@ -8,42 +9,42 @@ use super::location::{Endpoint, region_in};
 use super::name::object_name;
 use super::quantity::Quantity;
 use crate::failure::{Failure, refused};
+use crate::suggestion::{Hint, placeholder};
 
 /// The region of most servers that are not Amazon's.
 pub const DEFAULT_REGION: &str = "us-east-1";
 
-/// A place to move backups to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub enum Target {
-    /// Another S3 place.
     S3(S3Target),
-    /// A buffer: one volume per backup, made by the operator (docs/operator.md 3).
+    /// A temporary buffer, for which the operator creates one volume per backup (docs/operator.md 3).
     Filesystem(FilesystemTarget),
     /// A storage that the cluster already lists.
     Listed(String),
 }
 
-/// An S3 place, not yet bound to a cluster.
+/// An S3 location that several clusters can share.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct S3Target {
-    /// Its name, which becomes that of the storage entries.
+    /// The name of the target, and of the storages that are created for it.
     pub name: String,
     pub endpoint: Endpoint,
-    /// The bucket alone.
+    /// The bucket without a prefix.
     pub bucket: String,
-    /// The prefix below which each cluster gets its own, without slashes at its ends.
+    /// The common prefix, without surrounding slashes. Each cluster gets its own folder under it.
     pub prefix: String,
-    /// The region, where the server cares.
     pub region: Option<String>,
-    /// The Secret with the keys; naming it declares that it exists.
+    /// The Secret with the access keys. By naming it, the user declares that it exists.
     pub credentials_secret: String,
     /// The Secret and key with the CA certificate.
     pub ca: Option<SecretKey>,
-    /// Whether certificates are verified; else anybody on the way can read and change backups.
+    /// Whether certificates are verified. If not, an attacker on the network can read and change backups.
     pub verifies_tls: bool,
 }
 
+/// A reference to one key of a Kubernetes Secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+// RENAME: SecretKeyRef
 pub struct SecretKey {
     pub secret: String,
     pub key: String,
@@ -52,15 +53,15 @@ pub struct SecretKey {
 /// A buffer of volumes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct FilesystemTarget {
-    /// Its name, which becomes that of the storage entry.
+    /// The name of the target, and of the storage that is created for it.
     pub name: String,
-    /// The StorageClass; the cluster's default where none is named.
+    /// `None` selects the default `StorageClass`.
     pub storage_class: Option<String>,
-    /// The size of one volume: of one backup.
+    /// The size of each volume, which holds one backup.
     pub size: Quantity,
     /// The access modes, at least one.
     pub access_modes: Vec<String>,
-    /// What all volumes together may take.
+    /// The limit for the total size of all volumes.
     pub quota: Option<Quantity>,
 }
 
@@ -76,11 +77,12 @@ impl Target {
 }
 
 impl S3Target {
-    /// Returns the value of a storage entry for a `bucket/prefix` there.
+    /// Returns an entry for `spec.backup.storages` that writes to `path`, which is `bucket/prefix`.
+    // RENAME: storage_entry
     pub fn entry(&self, path: &str) -> Value {
         let mut s3 = Map::new();
         s3.insert("bucket".to_owned(), json!(path));
-        // Without one, the clients of a backup sign for different regions, and only MinIO takes them all.
+        // Without a region, the operator's S3 clients use different defaults, and only MinIO accepts all of them.
         let region = self.region.clone().or_else(|| region_in(self.endpoint.url()));
         s3.insert("region".to_owned(), json!(region.as_deref().unwrap_or(DEFAULT_REGION)));
         s3.insert("endpointUrl".to_owned(), json!(self.endpoint.url()));
@@ -92,34 +94,33 @@ impl S3Target {
     }
 }
 
-/// Whether a text has only the characters of names of buckets, regions and keys.
-fn is_plain(text: &str) -> bool {
+fn has_only_name_characters(text: &str) -> bool {
     text.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_'))
 }
 
-/// Returns a bucket name when it is one: no slash, no empty text (docs/operator.md 1, "empty bucket is dangerous").
-///
-/// # Errors
-/// Refuses anything else.
+/// Validates a bucket name. It must not have a slash or be empty (docs/operator.md 1, "empty bucket is dangerous").
+// RENAME: parse_bucket
 pub fn bucket(text: &str) -> Result<String, Failure> {
     if text.is_empty() {
         return Err(refused("bucket is empty: the operator would write the backup into the pod and report success"));
     }
-    if text.len() <= 255 && is_plain(text) {
+    if text.len() <= 255 && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
     Err(refused(format!("bucket `{}` is not a bucket name (the prefix is a field of its own)", text.escape_debug())))
 }
 
-/// Returns a prefix without slashes at its ends.
+/// Validates a prefix and removes its trailing slash.
 ///
-/// # Errors
-/// Refuses a leading slash, which is written but not recorded (docs/operator.md 12.24), and characters that need escapes.
+/// A leading slash is rejected, because the operator uploads with it but records the path without it
+/// (docs/operator.md 12.24).
+// RENAME: parse_prefix
 pub fn prefix(text: &str) -> Result<String, Failure> {
     if text.starts_with('/') {
         return Err(refused(format!("prefix `{}` starts with a slash", text.escape_debug())));
     }
-    if !text.split('/').all(is_plain) || text.split('/').any(|part| part == "..") || text.contains("//") {
+    if !text.split('/').all(has_only_name_characters) || text.split('/').any(|part| part == "..") || text.contains("//")
+    {
         return Err(refused(format!(
             "prefix `{}` has characters other than letters, digits and `._-/`",
             text.escape_debug()
@@ -128,50 +129,41 @@ pub fn prefix(text: &str) -> Result<String, Failure> {
     Ok(text.trim_end_matches('/').to_owned())
 }
 
-/// Returns a region name.
-///
-/// # Errors
-/// Refuses characters that no region has.
+// RENAME: parse_region
 pub fn region(text: &str) -> Result<String, Failure> {
-    if !text.is_empty() && is_plain(text) {
+    if !text.is_empty() && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
     Err(refused(format!("region `{}` is not a region name", text.escape_debug())))
 }
 
 impl SecretKey {
-    /// Parses the two halves of a reference.
-    ///
-    /// # Errors
-    /// Refuses names that Kubernetes refuses.
+    /// Fails if Kubernetes would reject the name or the key.
     pub fn new(secret: &str, key: &str) -> Result<Self, Failure> {
-        if key.is_empty() || key.len() > 253 || !is_plain(key) {
+        if key.is_empty() || key.len() > 253 || !has_only_name_characters(key) {
             return Err(refused(format!("key `{}` is not a key of a Secret", key.escape_debug())));
         }
         Ok(Self { secret: object_name("CA Secret", secret)?, key: key.to_owned() })
     }
 
     /// Parses `NAME/KEY`.
-    ///
-    /// # Errors
-    /// Refuses anything else.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        let halves = text.split_once('/').ok_or_else(|| {
-            refused(format!("CA Secret `{}` is not `NAME/KEY`", text.escape_debug())).hint("--ca-secret NAME/ca.crt")
-        });
-        halves.and_then(|(secret, key)| Self::new(secret, key))
+        let Some((secret, key)) = text.split_once('/') else {
+            let message = format!("CA Secret `{}` is not `NAME/KEY`", text.escape_debug());
+            return Err(refused(message).hint(Hint::flag("--ca-secret", placeholder("NAME/ca.crt"))));
+        };
+        Self::new(secret, key)
     }
 }
 
-/// Returns access modes when there is one and each is known.
-///
-/// # Errors
-/// Refuses an empty list: the operator sets none for an unscheduled storage (docs/operator.md 12.17).
-pub fn access_modes(texts: &[String]) -> Result<Vec<String>, Failure> {
+/// Validates access modes. An empty list becomes `ReadWriteOnce`, because the operator sets no default for a storage
+/// without a schedule (docs/operator.md 12.17).
+// RENAME: parse_access_modes
+pub fn access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     const KNOWN: [&str; 3] = ["ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"];
-    if texts.is_empty() {
+    if modes.is_empty() {
         return Ok(vec![KNOWN[0].to_owned()]);
     }
-    let Some(odd) = texts.iter().find(|text| !KNOWN.contains(&text.as_str())) else { return Ok(texts.to_vec()) };
-    Err(refused(format!("access mode `{}` is not one of `{}`", odd.escape_debug(), KNOWN.join("`, `"))))
+    let Some(unknown) = modes.iter().find(|text| !KNOWN.contains(&text.as_str())) else { return Ok(modes.to_vec()) };
+    Err(refused(format!("access mode `{}` is not one of `{}`", unknown.escape_debug(), KNOWN.join("`, `"))))
 }

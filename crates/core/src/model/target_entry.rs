@@ -1,5 +1,6 @@
-//! A target as `leeward.yaml` writes it → the target that it means. Must refuse by its name a field that is missing, that is of
-//! the other type or that cannot be used, and must never repeat a password of an endpoint.
+//! A target as the user defines it in `leeward.yaml` or with flags, and its validation into a [`Target`].
+//!
+//! Errors name the offending field, and never repeat a password from the endpoint URL.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -9,12 +10,15 @@ use super::name::{dns_label, object_name};
 use super::quantity::Quantity;
 use super::target::{FilesystemTarget, S3Target, SecretKey, Target, access_modes, bucket, prefix, region};
 use crate::failure::{Failure, refused};
+use crate::suggestion::{Hint, placeholder};
 
-/// The fields that only S3 places have, and those that only buffers have.
-const OF_S3: [&str; 7] = ["endpoint", "bucket", "prefix", "region", "credentialsSecret", "ca", "verifyTLS"];
-const OF_FILESYSTEM: [&str; 4] = ["storageClass", "size", "accessModes", "quota"];
+/// The example value for a name that only the user knows.
+const NAME_PLACEHOLDER: &str = "NAME";
 
-/// A target as written.
+const S3_FIELDS: [&str; 7] = ["endpoint", "bucket", "prefix", "region", "credentialsSecret", "ca", "verifyTLS"];
+const FILESYSTEM_FIELDS: [&str; 4] = ["storageClass", "size", "accessModes", "quota"];
+
+/// The definition of a target.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 pub struct TargetEntry {
@@ -41,7 +45,7 @@ pub struct TargetEntry {
     pub size: Option<String>,
     /// Filesystem: access modes; `ReadWriteOnce` unless set.
     pub access_modes: Option<Vec<String>>,
-    /// Filesystem: what all volumes together may take.
+    /// Filesystem: limit for the total size of all volumes.
     pub quota: Option<String>,
 }
 
@@ -49,7 +53,7 @@ pub struct TargetEntry {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum TargetType {
-    /// An S3 place.
+    /// An S3 bucket.
     #[default]
     S3,
     /// A buffer of volumes.
@@ -66,8 +70,9 @@ pub struct CaEntry {
     pub key: String,
 }
 
-/// Where the fields of a target were written, and so how a hint spells them.
+/// How the user defined a target. Hints use the same syntax.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: TargetSyntax
 pub enum WrittenAs {
     /// `credentialsSecret: NAME` in leeward.yaml.
     Fields,
@@ -76,100 +81,109 @@ pub enum WrittenAs {
 }
 
 impl WrittenAs {
-    /// Returns a field with a value that it could have.
-    fn example(self, field: &str, value: &str) -> String {
+    /// Returns the field name as the user has to type it before a value: `storageClass:` or `--storage-class`.
+    fn spell(self, field: &str) -> String {
         match self {
-            Self::Fields => format!("{field}: {value}"),
+            Self::Fields => format!("{field}:"),
             Self::Flags => {
                 let kebab = |c: char| if c.is_uppercase() { format!("-{}", c.to_lowercase()) } else { c.to_string() };
-                format!("--{} {value}", field.chars().map(kebab).collect::<String>())
+                format!("--{}", field.chars().map(kebab).collect::<String>())
             }
+        }
+    }
+
+    /// Suggests setting `field` to an example value.
+    fn example_hint(self, field: &str, value: &str) -> Hint {
+        let field = self.spell(field);
+        match self {
+            Self::Fields => Hint::Advice(format!("{field} {value}")),
+            Self::Flags if value == NAME_PLACEHOLDER => Hint::flag(&field, placeholder(value)),
+            Self::Flags => Hint::flag(&field, value),
         }
     }
 }
 
 impl TargetEntry {
-    /// Returns the one name of its endpoint, where it has one.
+    /// Returns the canonical `host:port` of an S3 target.
+    // RENAME: canonical_endpoint
     pub fn location(&self) -> Option<String> {
         self.endpoint.as_deref().map(|url| endpoint_in(url, self.region.as_deref()))
     }
 
-    /// Returns the target this entry means.
-    ///
-    /// # Errors
-    /// Refuses missing, superfluous and unusable fields by name.
-    pub fn target(&self, name_text: &str, written: WrittenAs) -> Result<Target, Failure> {
-        let target = self.refuse_foreign().and_then(|()| match self.r#type {
-            TargetType::S3 => self.s3(name_text, written).map(Target::S3),
-            TargetType::Filesystem => self.filesystem(name_text, written).map(Target::Filesystem),
+    /// Validates the entry. Fails if a field is missing, invalid or meant for the other type of target.
+    // RENAME: to_target
+    pub fn target(&self, name: &str, syntax: WrittenAs) -> Result<Target, Failure> {
+        let target = self.reject_fields_of_other_type().and_then(|()| match self.r#type {
+            TargetType::S3 => self.to_s3_target(name, syntax).map(Target::S3),
+            TargetType::Filesystem => self.to_filesystem_target(name, syntax).map(Target::Filesystem),
         });
-        target.map_err(|failure| within(&format!("target `{name_text}`"), failure))
+        target.map_err(|failure| with_context(&format!("target `{name}`"), failure))
     }
 
-    /// Refuses a field that belongs to the other type.
-    fn refuse_foreign(&self) -> Result<(), Failure> {
-        let (foreign, other) = match self.r#type {
-            TargetType::S3 => (&OF_FILESYSTEM[..], "filesystem"),
-            TargetType::Filesystem => (&OF_S3[..], "s3"),
+    fn reject_fields_of_other_type(&self) -> Result<(), Failure> {
+        let (other_fields, other_type) = match self.r#type {
+            TargetType::S3 => (&FILESYSTEM_FIELDS[..], "filesystem"),
+            TargetType::Filesystem => (&S3_FIELDS[..], "s3"),
         };
         let fields = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
-        match foreign.iter().find(|field| !fields[**field].is_null()) {
-            Some(field) => Err(refused(format!("field `{field}` belongs to targets of type `{other}`"))),
+        match other_fields.iter().find(|field| !fields[**field].is_null()) {
+            Some(field) => Err(refused(format!("field `{field}` belongs to targets of type `{other_type}`"))),
             None => Ok(()),
         }
     }
 
-    /// Returns the S3 place.
-    fn s3(&self, name_text: &str, written: WrittenAs) -> Result<S3Target, Failure> {
-        let example = |field, value| move |fault: Failure| fault.hint(written.example(field, value));
-        let required = |field, value: &Option<String>| required(field, value.as_deref(), written);
-        let given = |value: &Option<String>| value.clone().filter(|text| !text.is_empty());
-        let place = required("endpoint", &self.endpoint)?;
-        let with_scheme = Some(format!("https://{place}")).filter(|text| endpoint(text).is_ok());
-        let with_scheme = with_scheme.unwrap_or_else(|| "https://minio.b.example:9000".to_owned());
+    fn to_s3_target(&self, name: &str, syntax: WrittenAs) -> Result<S3Target, Failure> {
+        let with_example = |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
+        let required = |field, value: &Option<String>| required(field, value.as_deref(), syntax);
+        let non_empty = |value: &Option<String>| value.clone().filter(|text| !text.is_empty());
+
+        let url = required("endpoint", &self.endpoint)?;
+        // If only the scheme is missing, suggest the user's own URL with it.
+        let with_scheme = format!("https://{url}");
+        let example_url =
+            if parse_endpoint(&with_scheme).is_ok() { with_scheme.as_str() } else { "https://minio.b.example:9000" };
         Ok(S3Target {
-            name: dns_label("name", name_text)?,
-            endpoint: endpoint(&place).map_err(example("endpoint", &with_scheme))?,
-            bucket: bucket(&required("bucket", &self.bucket)?).map_err(example("bucket", "NAME"))?,
-            prefix: prefix(self.prefix.as_deref().unwrap_or_default()).map_err(example("prefix", "backups/pxc"))?,
-            region: given(&self.region)
+            name: dns_label("name", name)?,
+            endpoint: parse_endpoint(&url).map_err(with_example("endpoint", example_url))?,
+            bucket: bucket(&required("bucket", &self.bucket)?).map_err(with_example("bucket", NAME_PLACEHOLDER))?,
+            prefix: prefix(self.prefix.as_deref().unwrap_or_default())
+                .map_err(with_example("prefix", "backups/pxc"))?,
+            region: non_empty(&self.region)
                 .map(|text| region(&text))
                 .transpose()
-                .map_err(example("region", "us-east-1"))?,
+                .map_err(with_example("region", "us-east-1"))?,
             credentials_secret: object_name("Secret", &required("credentialsSecret", &self.credentials_secret)?)
-                .map_err(example("credentialsSecret", "NAME"))?,
+                .map_err(with_example("credentialsSecret", NAME_PLACEHOLDER))?,
             ca: self.ca.as_ref().map(|ca| SecretKey::new(&ca.secret, &ca.key)).transpose()?,
             verifies_tls: self.verify_tls != Some(false),
         })
     }
 
-    /// Returns the buffer.
-    fn filesystem(&self, name_text: &str, written: WrittenAs) -> Result<FilesystemTarget, Failure> {
-        let example = |field, value| move |fault: Failure| fault.hint(written.example(field, value));
+    fn to_filesystem_target(&self, name: &str, syntax: WrittenAs) -> Result<FilesystemTarget, Failure> {
+        let with_example = |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
         let quota = self.quota.as_deref().filter(|text| !text.is_empty());
         let class = self.storage_class.as_deref().filter(|text| !text.is_empty());
         Ok(FilesystemTarget {
-            name: dns_label("name", name_text)?,
+            name: dns_label("name", name)?,
             storage_class: class
                 .map(|text| object_name("StorageClass", text))
                 .transpose()
-                .map_err(example("storageClass", "NAME"))?,
-            size: volume("size", &required("size", self.size.as_deref(), written)?, written)?,
+                .map_err(with_example("storageClass", NAME_PLACEHOLDER))?,
+            size: parse_volume_size("size", &required("size", self.size.as_deref(), syntax)?, syntax)?,
             access_modes: access_modes(self.access_modes.as_deref().unwrap_or_default())?,
-            quota: quota.map(|text| volume("quota", text, written)).transpose()?,
+            quota: quota.map(|text| parse_volume_size("quota", text, syntax)).transpose()?,
         })
     }
 }
 
-/// Returns the endpoint a text means.
-fn endpoint(text: &str) -> Result<Endpoint, Failure> {
-    Endpoint::parse(text).map_err(|fault| refused(format!("endpoint `{}` {fault}", shown_url(text).escape_debug())))
+fn parse_endpoint(text: &str) -> Result<Endpoint, Failure> {
+    Endpoint::parse(text).map_err(|error| refused(format!("endpoint `{}` {error}", shown_url(text).escape_debug())))
 }
 
-/// Returns the size of volumes. A number without a unit is in bytes for Kubernetes, and hardly ever meant so.
-fn volume(field: &str, text: &str, written: WrittenAs) -> Result<Quantity, Failure> {
-    let is_bare = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
-    let example = written.example(field, &if is_bare { format!("{text}Gi") } else { "500Gi".to_owned() });
+/// Parses a size of at least 1 MiB. A smaller one usually lacks its unit, which Kubernetes reads as bytes.
+fn parse_volume_size(field: &str, text: &str, syntax: WrittenAs) -> Result<Quantity, Failure> {
+    let lacks_unit = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
+    let example = syntax.example_hint(field, &if lacks_unit { format!("{text}Gi") } else { "500Gi".to_owned() });
     match Quantity::parse(text) {
         Ok(size) if size.bytes() < 1 << 20 => {
             Err(refused(format!("{field} `{text}` means {} bytes, too little for a backup", size.bytes()))
@@ -179,13 +193,12 @@ fn volume(field: &str, text: &str, written: WrittenAs) -> Result<Quantity, Failu
     }
 }
 
-/// Returns a field that has to be there.
-fn required(field: &str, value: Option<&str>, written: WrittenAs) -> Result<String, Failure> {
-    let missing = || refused(format!("field `{field}` is missing")).hint(written.example(field, "…"));
+fn required(field: &str, value: Option<&str>, syntax: WrittenAs) -> Result<String, Failure> {
+    let missing = || refused(format!("field `{field}` is missing")).hint(format!("{} …", syntax.spell(field)));
     value.map(str::to_owned).ok_or_else(missing)
 }
 
-/// Puts the place in the file before a fact.
-pub(super) fn within(place: &str, failure: Failure) -> Failure {
-    Failure { fact: format!("{place}: {}", failure.fact), ..failure }
+/// Prefixes the message with the part of the configuration that it is about.
+pub(super) fn with_context(context: &str, failure: Failure) -> Failure {
+    Failure { fact: format!("{context}: {}", failure.fact), ..failure }
 }

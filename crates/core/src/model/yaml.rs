@@ -1,9 +1,9 @@
-//! Reading YAML into plain values. The only file that knows `serde_yaml`; leeward never writes YAML with it, since it
-//! leaves scalars bare that other readers retype.
-//! Must stay bounded on hostile input: size is limited here, what aliases add is weighed before anything expands them,
-//! and brackets deep inside each other are refused before the reader, which takes the square of their number for them.
+//! Parses YAML into JSON values, with limits on size, alias expansion and nesting for untrusted input.
+//!
+//! This is the only module that uses `serde_yaml`, and only for reading. Its serializer omits quotes around strings that
+//! other parsers would read as numbers or booleans.
 
-pub mod weight;
+mod limits;
 
 use std::sync::LazyLock;
 
@@ -14,22 +14,21 @@ use serde_json::Value;
 
 use crate::failure::{Failure, refused};
 
-/// The largest stream of manifests read, in bytes: as values it takes a hundred times that.
-const SIZE_MAX: usize = 4 << 20;
-/// The largest file of leeward's own formats, in bytes.
+/// The size limit for a stream of manifests. The parsed values take about a hundred times as much memory.
+const MAX_MANIFEST_BYTES: usize = 4 << 20;
+/// The size limit for leeward's own files, such as `leeward.yaml`.
+// RENAME: MAX_CONFIG_BYTES
 pub const OWN_SIZE_MAX: usize = 1 << 20;
 
-/// Returns the documents of a YAML stream; empty ones are dropped.
-///
-/// # Errors
-/// Refuses what is no YAML, has duplicate keys, or expands without bound.
+/// Parses the non-empty documents of a stream. Fails on invalid YAML, duplicate keys and input over the limits.
+// RENAME: parse_documents
 pub fn documents(text: &str) -> Result<Vec<Value>, Failure> {
-    let text = without_mark(text);
-    check_bounds(text, SIZE_MAX)?;
+    let text = strip_bom(text);
+    check_limits(text, MAX_MANIFEST_BYTES)?;
     let mut values = Vec::new();
     for document in serde_yaml::Deserializer::from_str(text) {
-        let mut value = serde_yaml::Value::deserialize(document).map_err(|error| fault(text, &error))?;
-        value.apply_merge().map_err(|error| fault(text, &error))?;
+        let mut value = serde_yaml::Value::deserialize(document).map_err(|error| syntax_failure(text, &error))?;
+        value.apply_merge().map_err(|error| syntax_failure(text, &error))?;
         if !value.is_null() {
             values.push(serde_json::to_value(value).map_err(|error| refused(error.to_string()))?);
         }
@@ -37,30 +36,28 @@ pub fn documents(text: &str) -> Result<Vec<Value>, Failure> {
     Ok(values)
 }
 
-/// Returns the documents of what `kubectl get` printed, however many: the items of a list are read one by one.
-///
-/// # Errors
-/// As [`documents`], for each item.
+/// Parses the output of `kubectl get -o yaml`. If it is too large to parse at once, its list items are parsed
+/// separately, and the limits apply to each item.
+// RENAME: parse_kubectl_output
 pub fn dump(text: &str) -> Result<Vec<Value>, Failure> {
-    /// What begins a document, the items of a list, an item, and what follows the items.
-    static PARTS: LazyLock<[Regex; 4]> = LazyLock::new(|| {
+    static BOUNDARIES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
         let patterns = [r"(?m)^---(?:\s|$)", r"(?m)^items:\s*$", r"(?m)^- ", r"(?m)^[^\s-]"];
         patterns.map(|pattern| Regex::new(pattern).expect("the patterns are constant"))
     });
-    if text.len() <= SIZE_MAX {
+    if text.len() <= MAX_MANIFEST_BYTES {
         return documents(text);
     }
-    let [document, list, item, end] = &*PARTS;
+    let [document_start, list_start, item_start, list_end] = &*BOUNDARIES;
     let mut values = Vec::new();
-    for part in document.split(without_mark(text)) {
-        let Some(start) = list.find(part).map(|found| found.end()) else {
+    for part in document_start.split(strip_bom(text)) {
+        let Some(start) = list_start.find(part).map(|found| found.end()) else {
             values.extend(documents(part)?);
             continue;
         };
         let part = &part[start..];
-        let part = &part[..end.find(part).map_or(part.len(), |found| found.start())];
-        for object in item.split(part) {
-            // Its first line keeps its column without the dash.
+        let part = &part[..list_end.find(part).map_or(part.len(), |found| found.start())];
+        for object in item_start.split(part) {
+            // Spaces replace the dash, to keep the first line aligned with the rest.
             values.extend(documents(&format!("  {}", object.trim_start()))?);
         }
     }
@@ -78,61 +75,60 @@ pub fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()
 }
 
-/// Returns the one document of `text` as `T`; errors name line and field.
-///
-/// # Errors
-/// Refuses what is no YAML, has duplicate keys or does not fit `T`.
+/// Deserializes a single document and rejects duplicate keys. Errors name the line and the field.
 pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
-    let text = without_mark(text);
-    check_bounds(text, OWN_SIZE_MAX)?;
-    // A typed map takes the last of two equal keys in silence; a plain value refuses them.
-    let fault = |error| fault(text, &error);
-    let mut value: serde_yaml::Value = serde_yaml::from_str(text).map_err(fault)?;
-    // Only the text knows lines.
+    let text = strip_bom(text);
+    check_limits(text, OWN_SIZE_MAX)?;
+    let to_failure = |error| syntax_failure(text, &error);
+
+    // Parsing into a plain value detects duplicate keys, which a typed map would silently overwrite.
+    let mut value: serde_yaml::Value = serde_yaml::from_str(text).map_err(to_failure)?;
+
+    // Deserialize from the text unless it has merge keys, because errors from a value have no line numbers.
     if !text.contains("<<") {
-        return serde_yaml::from_str(text).map_err(fault);
+        return serde_yaml::from_str(text).map_err(to_failure);
     }
-    value.apply_merge().map_err(fault)?;
-    serde_yaml::from_value(value).map_err(fault)
+
+    value.apply_merge().map_err(to_failure)?;
+    serde_yaml::from_value(value).map_err(to_failure)
 }
 
-/// Returns what is wrong with a text. If an invisible character caused it, the message names that.
-fn fault(text: &str, error: &serde_yaml::Error) -> Failure {
-    let sign = |line: &str| match line.trim_start_matches(' ') {
+/// Converts a parser error, and points out an invisible character near it that may be the cause.
+fn syntax_failure(text: &str, error: &serde_yaml::Error) -> Failure {
+    let invisible_character = |line: &str| match line.trim_start_matches(' ') {
         _ if line.contains('\u{a0}') => Some("a no-break space"),
         text if text.starts_with('\t') && !text.trim().is_empty() => Some("a tab before its text"),
         _ => None,
     };
-    let at = error.location().map_or(0, |location| location.line());
-    let found = (1..).zip(text.lines()).filter(|(number, _)| at.abs_diff(*number) <= 1).find_map(|(number, line)| {
-        Some(format!("; line {number} has {}, which YAML does not take for a space", sign(line)?))
-    });
-    refused(format!("{error}{}", found.unwrap_or_default()))
+    let error_line = error.location().map_or(0, |location| location.line());
+    let explanation =
+        (1..).zip(text.lines()).filter(|(number, _)| error_line.abs_diff(*number) <= 1).find_map(|(number, line)| {
+            Some(format!("; line {number} has {}, which YAML does not take for a space", invisible_character(line)?))
+        });
+    refused(format!("{error}{}", explanation.unwrap_or_default()))
 }
 
-/// Returns a text without its byte order mark, which the reader takes for the first document.
-fn without_mark(text: &str) -> &str {
+/// Removes a byte order mark, which `serde_yaml` would read as a document.
+fn strip_bom(text: &str) -> &str {
     text.strip_prefix('\u{feff}').unwrap_or(text)
 }
 
-/// Refuses text whose aliases make it grow too far, or whose brackets lie too deep inside each other; whether it is YAML at
-/// all is left to its reader.
-///
-/// # Errors
-/// Names the line of the alias that is one too many.
+/// Checks the limits on alias expansion and nesting, but not the syntax.
 pub fn check_aliases(text: &str) -> Result<(), Failure> {
-    weight::check(text).map(drop)
+    limits::check(text).map(drop)
 }
 
-/// Refuses what would take too much memory or time to read.
-fn check_bounds(text: &str, most: usize) -> Result<(), Failure> {
-    if text.len() > most {
-        let fact = format!("{} KiB exceed the limit of {} KiB", text.len().div_ceil(1 << 10), most >> 10);
-        return Err(refused(fact));
+/// Rejects input that would take too much memory or time to parse.
+fn check_limits(text: &str, max_bytes: usize) -> Result<(), Failure> {
+    if text.len() > max_bytes {
+        let message = format!("{} KiB exceed the limit of {} KiB", text.len().div_ceil(1 << 10), max_bytes >> 10);
+        return Err(refused(message));
     }
-    // Its reader expands each alias to the whole text at most, and gives up on aliases of aliases by itself.
-    let most = || text.matches('*').count().saturating_mul(text.len());
-    if !weight::check(text)? && most() > weight::ADDED_MAX << 4 {
+    // If the expansion cannot be measured, assume that each alias expands to the whole text. `serde_yaml` has its own
+    // limit for nested aliases.
+    let is_measured = limits::check(text)?;
+    let worst_case = || text.matches('*').count().saturating_mul(text.len());
+    if !is_measured && worst_case() > 16 * limits::MAX_ALIAS_EXPANSION {
         return Err(refused("its aliases may expand too far").hint("write out what `*` names"));
     }
     Ok(())
@@ -148,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn a_dump_may_be_as_large_as_its_items_are_many() {
+    fn the_size_limit_applies_to_each_item_of_kubectl_output() {
         let item = |index: usize| {
             format!("- kind: A\n  metadata: {{name: a{index}}}\n  text: |\n    - {}\n", "x".repeat(1 << 20))
         };
@@ -163,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_byte_order_mark_is_no_content() {
+    fn ignores_a_byte_order_mark() {
         assert_eq!(documents("\u{feff}a: 1\n").unwrap(), documents("a: 1\n").unwrap());
         assert_eq!(parse::<Value>("\u{feff}a: 1\n").unwrap(), documents("a: 1\n").unwrap()[0]);
     }
@@ -177,14 +173,14 @@ mod tests {
     #[test]
     fn refuses_aliases_that_add_too_much_before_anything_expands_them() {
         let wide = format!("a: &a [{}]\nb: [{}]\n", vec!["x"; 2_000].join(", "), vec!["*a"; 2_000].join(", "));
-        let said = "line 2: aliases make it grow by more than 1 MiB";
-        assert_eq!(documents(&wide).unwrap_err().fact, said);
-        assert_eq!(parse::<Value>(&wide).unwrap_err().fact, said);
-        assert_eq!(check_aliases(&wide).unwrap_err().fact, said);
+        let expected = "line 2: aliases make it grow by more than 1 MiB";
+        assert_eq!(documents(&wide).unwrap_err().fact, expected);
+        assert_eq!(parse::<Value>(&wide).unwrap_err().fact, expected);
+        assert_eq!(check_aliases(&wide).unwrap_err().fact, expected);
     }
 
     #[test]
-    fn refuses_bottomless_nesting() {
+    fn refuses_excessive_nesting() {
         assert!(documents(&"[".repeat(100_000)).is_err());
     }
 }

@@ -136,8 +136,7 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
             let hint = controller.flux.identity.as_ref().and_then(|OwnerName { name, namespace }| {
                 Some(format!("flux resume kustomization {} --namespace {}", operand(name)?, operand(namespace)?))
             });
-            let finding = Finding::warn("suspended", message);
-            Some(hint.into_iter().fold(finding, Finding::hint))
+            Some(Finding::warn("suspended", message).optional_hint(hint))
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => {
             let empty_reason = (is_emptied && controller.argo.forbids_empty).then_some(EMPTY_NOT_ALLOWED);

@@ -1,66 +1,69 @@
-//! One field of a cron expression: lists of numbers, names, ranges and steps → a set of numbers (robfig/cron v3,
-//! `getField` and `getRange`). Must take the same texts as that parser, its oddities included.
+//! Parses one field of a cron expression into the set of numbers that it matches.
+//!
+//! This follows `getField` and `getRange` of robfig/cron v3, which the operator uses, including their quirks.
+
+use std::ops::RangeInclusive;
 
 /// A set of numbers below 64.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Field {
-    /// One bit a number.
+pub(super) struct CronField {
+    /// Bit `n` is set if the field matches `n`.
     bits: u64,
-    /// Whether a `*` or `?` without a step stands in it, which decides how the two fields of days go together.
-    pub(super) is_any: bool,
+    /// Whether the field has a `*` or `?` without a step. This decides how day of month and day of week combine.
+    pub(super) is_wildcard: bool,
 }
 
-impl Field {
-    /// Parses a field whose numbers lie between two, of which the least have names; empty parts of a list are left out, as
-    /// the operator's parser does.
-    pub(super) fn parse(text: &str, bounds: (u32, u32), names: &str) -> Option<Self> {
-        let mut field = Self { bits: 0, is_any: false };
+impl CronField {
+    /// Parses a comma-separated list and skips its empty items. `names` has space-separated aliases for the numbers,
+    /// starting at the lower bound.
+    pub(super) fn parse(text: &str, bounds: RangeInclusive<u32>, names: &str) -> Option<Self> {
+        let (min, max) = bounds.into_inner();
+        let mut field = Self { bits: 0, is_wildcard: false };
         for part in text.split(',').filter(|part| !part.is_empty()) {
-            let part = range(part, bounds, names)?;
-            field = Self { bits: field.bits | part.bits, is_any: field.is_any || part.is_any };
+            let range = parse_range(part, min, max, names)?;
+            field.bits |= range.bits;
+            field.is_wildcard |= range.is_wildcard;
         }
         Some(field)
     }
 
-    /// Returns whether a number is in it.
-    pub(super) fn has(self, number: i8) -> bool {
+    pub(super) fn contains(self, number: i8) -> bool {
         u32::try_from(number).is_ok_and(|number| self.bits & (1 << number) != 0)
     }
 
-    /// Returns whether two fields have a number in common.
-    pub(super) fn meets(self, other: Self) -> bool {
+    pub(super) fn intersects(self, other: Self) -> bool {
         self.bits & other.bits != 0
     }
 
-    /// Returns its numbers, the least first.
+    /// Returns the matching numbers in ascending order.
     pub(super) fn numbers(self) -> impl Iterator<Item = i8> {
-        (0..60).filter(move |number| self.has(*number))
+        (0..60).filter(move |number| self.contains(*number))
     }
 }
 
-/// Parses `*`, `N`, `N-M`, each with a `/STEP` behind it or without.
-fn range(text: &str, (least, most): (u32, u32), names: &str) -> Option<Field> {
-    // A plus before a number is taken.
+/// Parses `*`, `N` or `N-M`, with an optional `/STEP`.
+fn parse_range(text: &str, min: u32, max: u32, names: &str) -> Option<CronField> {
+    // Like Go, `str::parse` accepts a leading plus sign.
     let number = |text: &str| {
-        let known = (least..).zip(names.split_whitespace()).find(|(_, name)| text.eq_ignore_ascii_case(name));
+        let known = (min..).zip(names.split_whitespace()).find(|(_, name)| text.eq_ignore_ascii_case(name));
         known.map_or_else(|| text.parse().ok(), |(number, _)| Some(number))
     };
-    let (ends, step) = match text.split_once('/') {
-        Some((ends, step)) => (ends, Some(step.parse::<u32>().ok()?)),
+    let (range, step) = match text.split_once('/') {
+        Some((range, step)) => (range, Some(step.parse::<u32>().ok()?)),
         None => (text, None),
     };
-    let (first, rest) = ends.split_once('-').map_or((ends, None), |(first, rest)| (first, Some(rest)));
+    let (first, rest) = range.split_once('-').map_or((range, None), |(first, rest)| (first, Some(rest)));
     let is_star = matches!(first, "*" | "?");
     let (from, to) = match rest {
-        // The parser looks at nothing behind a star, and reads `N/STEP` as a range to the end.
-        _ if is_star => (least, most),
+        // robfig/cron ignores the end of a range that starts with a star, and reads `N/STEP` as `N-MAX/STEP`.
+        _ if is_star => (min, max),
         Some(rest) => (number(first)?, number(rest)?),
-        None => (number(first)?, if step.is_some() { most } else { number(first)? }),
+        None => (number(first)?, if step.is_some() { max } else { number(first)? }),
     };
-    if from < least || to > most || from > to || step == Some(0) {
+    if from < min || to > max || from > to || step == Some(0) {
         return None;
     }
-    let every = step.unwrap_or(1);
-    let bits = (from..=to).filter(|number| (number - from) % every == 0).fold(0, |bits, number| bits | 1 << number);
-    Some(Field { bits, is_any: is_star && every == 1 })
+    let step_size = step.unwrap_or(1);
+    let bits = (from..=to).filter(|number| (number - from) % step_size == 0).fold(0, |bits, number| bits | 1 << number);
+    Some(CronField { bits, is_wildcard: is_star && step_size == 1 })
 }

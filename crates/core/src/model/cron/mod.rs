@@ -1,7 +1,7 @@
-//! Cron expressions as the operator reads them (robfig/cron v3, `ParseStandard`): when a run is due, can two of them meet,
-//! and which of them kill the operator. Plan and risk clock both ask here. Must read what the operator reads and refuse
-//! what it refuses; where two expressions cannot be compared they meet, since a shared second destroys a backup
-//! (docs/operator.md 12.2).
+//! Cron expressions in the operator's dialect, which is `ParseStandard` of robfig/cron v3.
+//!
+//! This module computes when runs are due, whether two schedules can start together, and whether an expression breaks
+//! the operator. Two backups that start in the same second can destroy each other (docs/operator.md 12.2).
 
 mod field;
 
@@ -9,10 +9,10 @@ use jiff::civil::{Date, DateTime, date};
 use jiff::tz::{AmbiguousOffset, TimeZone};
 use jiff::{Timestamp, ToSpan as _};
 
-use field::Field;
+use field::CronField;
 
-/// Names for whole expressions (robfig/cron v3, "Predefined schedules").
-const NAMED: [(&str, &str); 7] = [
+/// The "Predefined schedules" of robfig/cron v3.
+const PREDEFINED: [(&str, &str); 7] = [
     ("@yearly", "0 0 1 1 *"),
     ("@annually", "0 0 1 1 *"),
     ("@monthly", "0 0 1 * *"),
@@ -21,120 +21,116 @@ const NAMED: [(&str, &str); 7] = [
     ("@midnight", "0 0 * * *"),
     ("@hourly", "0 * * * *"),
 ];
-/// The days searched for a common one: weekdays and leap days repeat after 28 years.
-const DAYS: usize = 28 * 366;
-/// The days without a run after which the library gives up: five years.
-const PATIENCE: u32 = 5 * 366;
-/// The names of months and of days of a week; 7 is no Sunday here.
+/// Weekdays and leap days repeat after 28 years.
+const CALENDAR_CYCLE_DAYS: usize = 28 * 366;
+/// robfig/cron stops searching for the next run after five years.
+const MAX_DAYS_WITHOUT_RUN: u32 = 5 * 366;
 const MONTHS: &str = "jan feb mar apr may jun jul aug sep oct nov dec";
+/// Sunday is 0. Unlike in other dialects, 7 is invalid.
 const WEEKDAYS: &str = "sun mon tue wed thu fri sat";
 
-/// What of an expression the operator does not survive.
+/// The reason why the operator cannot run an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: CronHazard
 pub enum Hazard {
-    /// `@every` panics the reconcile (docs/operator.md 12.32).
+    /// `@every` makes the operator panic (docs/operator.md 12.32).
     Every,
-    /// The checksum is too short for the slice that names backups (docs/operator.md 12.32).
+    /// The expression's checksum has fewer digits than the operator takes for backup names (docs/operator.md 12.32).
     ShortChecksum,
-    /// Not an expression the operator parses.
+    /// The operator cannot parse the expression.
     Unreadable,
 }
 
-/// An expression that the operator parses.
+/// A parsed cron expression.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Cron {
-    /// Minutes of an hour.
-    minute: Field,
-    /// Hours of a day.
-    hour: Field,
-    /// Days of a month.
-    day: Field,
-    /// Months of a year.
-    month: Field,
-    /// Days of a week, from Sunday.
-    weekday: Field,
-    /// The zone that the expression itself names.
+    minute: CronField,
+    hour: CronField,
+    day: CronField,
+    month: CronField,
+    weekday: CronField,
+    /// The value of a `CRON_TZ=` or `TZ=` prefix.
     zone: Option<String>,
-    /// The zone that its fields are read in.
-    clock: TimeZone,
+    time_zone: TimeZone,
 }
 
 impl Cron {
-    /// Parses an expression; one without a zone of its own is read in UTC, the clock of the operator's container.
-    /// `None` where the operator would not parse it, or where no such zone is known.
+    /// Parses an expression, or returns `None` if it is invalid or has an unknown time zone. The default zone is UTC,
+    /// as in the operator's container.
     pub fn parse(expression: &str) -> Option<Self> {
-        let (zone, fields) = cut(expression)?;
-        let clock = zone.map_or(Some(TimeZone::UTC), zone_named)?;
+        let (zone, fields) = split_zone_prefix(expression)?;
+        let time_zone = zone.map_or(Some(TimeZone::UTC), find_time_zone)?;
         let fields = if fields.starts_with('@') {
-            NAMED.iter().find(|(name, _)| *name == fields).map(|(_, expression)| *expression)?
+            PREDEFINED.iter().find(|(name, _)| *name == fields).map(|(_, expression)| *expression)?
         } else {
             fields
         };
         let [minute, hour, day, month, weekday] = fields.split_whitespace().collect::<Vec<_>>().try_into().ok()?;
         Some(Self {
-            minute: Field::parse(minute, (0, 59), "")?,
-            hour: Field::parse(hour, (0, 23), "")?,
-            day: Field::parse(day, (1, 31), "")?,
-            month: Field::parse(month, (1, 12), MONTHS)?,
-            weekday: Field::parse(weekday, (0, 6), WEEKDAYS)?,
+            minute: CronField::parse(minute, 0..=59, "")?,
+            hour: CronField::parse(hour, 0..=23, "")?,
+            day: CronField::parse(day, 1..=31, "")?,
+            month: CronField::parse(month, 1..=12, MONTHS)?,
+            weekday: CronField::parse(weekday, 0..=6, WEEKDAYS)?,
             zone: zone.map(str::to_owned),
-            clock,
+            time_zone,
         })
     }
 
-    /// Returns the zone that the expression names, where it names one.
+    /// Returns the time zone in the expression's prefix, if it has one.
     pub fn zone(&self) -> Option<&str> {
         self.zone.as_deref()
     }
 
-    /// Returns whether runs are due on a date of its clock: both days have to fit where one of them is `*`, else one.
-    fn is_on(&self, date: Date) -> bool {
-        let day = self.day.has(date.day());
-        let weekday = self.weekday.has(date.weekday().to_sunday_zero_offset());
-        let is_either = self.day.is_any || self.weekday.is_any;
-        self.month.has(date.month()) && if is_either { day && weekday } else { day || weekday }
+    /// Returns whether runs are due on a local date. If both day fields are restricted, matching one is enough.
+    fn matches_date(&self, date: Date) -> bool {
+        let day = self.day.contains(date.day());
+        let weekday = self.weekday.contains(date.weekday().to_sunday_zero_offset());
+        let has_wildcard = self.day.is_wildcard || self.weekday.is_wildcard;
+        self.month.contains(date.month()) && if has_wildcard { day && weekday } else { day || weekday }
     }
 
-    /// Returns the minutes at which runs are due later than an instant, the first first. The second within the minute is
-    /// the one at which the operator took the schedule up, which nobody else knows.
+    /// Returns the due times after `after` in order, to the minute. The exact second is unknown, because it depends on
+    /// when the operator registered the schedule.
     pub fn runs_after(&self, after: Timestamp) -> impl Iterator<Item = Timestamp> {
-        let mut empty = 0;
+        let mut days_without_run = 0;
         let days = after.to_zoned(TimeZone::UTC).date().series(1.day()).map_while(move |day| {
             let runs = self.runs_on(day);
-            empty = if runs.is_empty() { empty + 1 } else { 0 };
-            (empty < PATIENCE).then_some(runs)
+            days_without_run = if runs.is_empty() { days_without_run + 1 } else { 0 };
+            (days_without_run < MAX_DAYS_WITHOUT_RUN).then_some(runs)
         });
         days.flatten().filter(move |run| *run > after)
     }
 
-    /// Returns the runs on one day of UTC, in order.
+    /// Returns the runs on one UTC day, in order.
     fn runs_on(&self, day: Date) -> Vec<Timestamp> {
-        let near = [day.yesterday(), Ok(day), day.tomorrow()].into_iter().flatten().filter(|date| self.is_on(*date));
-        let times = near.flat_map(|date| {
+        let local_dates =
+            [day.yesterday(), Ok(day), day.tomorrow()].into_iter().flatten().filter(|date| self.matches_date(*date));
+        let times = local_dates.flat_map(|date| {
             let minutes = move |hour| self.minute.numbers().map(move |minute| date.at(hour, minute, 0, 0));
             self.hour.numbers().flat_map(minutes)
         });
-        let instants = times.flat_map(|time| instants(&self.clock, time));
+        let instants = times.flat_map(|time| to_timestamps(&self.time_zone, time));
         let mut runs: Vec<_> = instants.filter(|run| run.to_zoned(TimeZone::UTC).date() == day).collect();
         runs.sort_unstable();
         runs
     }
 }
 
-/// Returns the instants at which a clock shows a time: none in an hour that it leaves out, two in one that it shows twice,
-/// as the operator's library has it.
-fn instants(clock: &TimeZone, at: DateTime) -> impl Iterator<Item = Timestamp> + use<> {
-    let offsets = match clock.to_ambiguous_timestamp(at).offset() {
+/// Converts a local time as robfig/cron does: a time that daylight saving skips has no timestamp, and a repeated time
+/// has two.
+fn to_timestamps(time_zone: &TimeZone, local_time: DateTime) -> impl Iterator<Item = Timestamp> + use<> {
+    let offsets = match time_zone.to_ambiguous_timestamp(local_time).offset() {
         AmbiguousOffset::Unambiguous { offset } => [Some(offset), None],
         AmbiguousOffset::Gap { .. } => [None, None],
         AmbiguousOffset::Fold { before, after } => [Some(before), Some(after)],
     };
-    offsets.into_iter().flatten().filter_map(move |offset| offset.to_timestamp(at).ok())
+    offsets.into_iter().flatten().filter_map(move |offset| offset.to_timestamp(local_time).ok())
 }
 
-/// Returns a zone as the operator's runtime takes its name: case counts, an empty one is UTC. From the database that is
-/// built in: the same answer on every machine, whatever the operator's container has.
-fn zone_named(name: &str) -> Option<TimeZone> {
+/// Looks up a time zone as Go does: names are case-sensitive, and an empty name is UTC. The bundled database gives the
+/// same result on every machine, though the operator's container may have another one.
+fn find_time_zone(name: &str) -> Option<TimeZone> {
     if matches!(name, "" | "UTC") {
         return Some(TimeZone::UTC);
     }
@@ -142,19 +138,22 @@ fn zone_named(name: &str) -> Option<TimeZone> {
     TimeZone::tzif(name, rules).ok()
 }
 
-/// Returns whether two expressions have a minute in common; what cannot be read can meet anything.
-pub fn can_meet(a: &str, b: &str) -> bool {
-    match (Cron::parse(a), Cron::parse(b)) {
-        (Some(a), Some(b)) if a.zone == b.zone => {
-            let mut days = date(2000, 1, 1).series(1.day()).take(DAYS);
-            a.minute.meets(b.minute) && a.hour.meets(b.hour) && days.any(|day| a.is_on(day) && b.is_on(day))
+/// Returns whether two expressions can be due in the same minute. If one is invalid or their zones differ, they can.
+// RENAME: can_coincide
+pub fn can_meet(first: &str, second: &str) -> bool {
+    match (Cron::parse(first), Cron::parse(second)) {
+        (Some(first), Some(second)) if first.zone == second.zone => {
+            let mut days = date(2000, 1, 1).series(1.day()).take(CALENDAR_CYCLE_DAYS);
+            first.minute.intersects(second.minute)
+                && first.hour.intersects(second.hour)
+                && days.any(|day| first.matches_date(day) && second.matches_date(day))
         }
         _ => true,
     }
 }
 
-/// Returns what the operator does not survive in an expression; nothing if the controller fills in a part of it that Git does
-/// not have.
+/// Returns why the operator cannot run an expression. An expression with an unresolved Flux variable is not checked.
+// RENAME: find_hazard
 pub fn hazard(expression: &str) -> Option<Hazard> {
     if expression.contains("${") {
         return None;
@@ -169,8 +168,8 @@ pub fn hazard(expression: &str) -> Option<Hazard> {
     (crc32fast::hash(expression.as_bytes()) < 1 << 20).then_some(Hazard::ShortChecksum)
 }
 
-/// Returns the zone that an expression starts with, and the rest; `None` where the operator trips over the start.
-fn cut(expression: &str) -> Option<(Option<&str>, &str)> {
+/// Splits an expression into its optional time zone and its fields. Returns `None` if no space follows the zone.
+fn split_zone_prefix(expression: &str) -> Option<(Option<&str>, &str)> {
     let zoned = expression.strip_prefix("CRON_TZ=").or_else(|| expression.strip_prefix("TZ="));
     match zoned {
         Some(rest) => rest.split_once(' ').map(|(zone, fields)| (Some(zone), fields.trim())),

@@ -1,14 +1,13 @@
-//! Laws and cases of cron expressions: what the operator reads, and that runs are what a clock shows minute by minute.
+//! Tests of the cron parser, and property tests that compare due times with a brute-force search.
 
 use jiff::SignedDuration;
 use proptest::prelude::*;
 
 use super::*;
 
-/// Returns the first runs after an instant.
-fn first(expression: &str, after: &str, most: usize) -> Vec<String> {
+fn first_runs(expression: &str, after: &str, count: usize) -> Vec<String> {
     let cron = Cron::parse(expression).unwrap();
-    cron.runs_after(after.parse().unwrap()).take(most).map(|run| run.to_string()).collect()
+    cron.runs_after(after.parse().unwrap()).take(count).map(|run| run.to_string()).collect()
 }
 
 #[test]
@@ -23,14 +22,14 @@ fn finds_the_minute_two_schedules_share() {
 }
 
 #[test]
-fn takes_what_it_cannot_read_or_compare_as_meeting() {
+fn invalid_expressions_and_different_zones_count_as_coinciding() {
     assert!(can_meet("CRON_TZ=Europe/Berlin 0 3 * * *", "0 5 * * *"));
     assert!(!can_meet("CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 5 * * *"));
     assert!(can_meet("whenever", "0 5 * * *"));
 }
 
 #[test]
-fn names_what_kills_the_operator() {
+fn detects_expressions_that_break_the_operator() {
     assert_eq!(hazard("@every 1h"), Some(Hazard::Every));
     assert_eq!(hazard("54 9 * * 5"), Some(Hazard::ShortChecksum));
     assert_eq!(hazard("0 0 0 * * *"), Some(Hazard::Unreadable));
@@ -39,8 +38,8 @@ fn names_what_kills_the_operator() {
 }
 
 #[test]
-fn reads_the_dialect_of_the_operator_with_its_oddities() {
-    let read = [
+fn accepts_the_same_expressions_as_the_operator() {
+    let accepted = [
         "? 3 ? * *",
         "5/20 * * * *",
         "0 0 * JAN,mar Mon-fri",
@@ -54,7 +53,7 @@ fn reads_the_dialect_of_the_operator_with_its_oddities() {
         "CRON_TZ=UTC @hourly",
         " 0 3 * * * ",
     ];
-    for text in read {
+    for text in accepted {
         assert!(Cron::parse(text).is_some(), "{text}");
     }
     let refused = [
@@ -94,27 +93,27 @@ fn reads_the_dialect_of_the_operator_with_its_oddities() {
 
 #[test]
 fn days_of_month_and_week_are_either_or_unless_one_is_a_star() {
-    let days = |expression: &str| first(expression, "2026-11-01T00:00:00Z", 4).join(" ").replace("T00:00:00Z", "");
+    let days = |expression: &str| first_runs(expression, "2026-11-01T00:00:00Z", 4).join(" ").replace("T00:00:00Z", "");
     assert_eq!(days("0 0 13 * 5"), "2026-11-06 2026-11-13 2026-11-20 2026-11-27");
     assert_eq!(days("0 0 13 * *"), "2026-11-13 2026-12-13 2027-01-13 2027-02-13");
     assert_eq!(days("0 0 ? * 5"), "2026-11-06 2026-11-13 2026-11-20 2026-11-27");
-    // A star with a step is no star to the operator: either day will do.
+    // A star with a step is not a wildcard, so matching either day field is enough.
     assert_eq!(days("0 0 */10 * 5"), "2026-11-06 2026-11-11 2026-11-13 2026-11-20");
-    assert_eq!(first("0 0 31 2 *", "2026-11-01T00:00:00Z", 1), [""; 0]);
-    assert_eq!(first("0 0 29 2 *", "2026-11-01T00:00:00Z", 2), ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]);
-    assert_eq!(first(", * * * *", "2026-11-01T00:00:00Z", 1), [""; 0]);
+    assert_eq!(first_runs("0 0 31 2 *", "2026-11-01T00:00:00Z", 1), [""; 0]);
+    assert_eq!(first_runs("0 0 29 2 *", "2026-11-01T00:00:00Z", 2), ["2028-02-29T00:00:00Z", "2032-02-29T00:00:00Z"]);
+    assert_eq!(first_runs(", * * * *", "2026-11-01T00:00:00Z", 1), [""; 0]);
 }
 
 #[test]
-fn an_hour_that_the_clock_leaves_out_has_no_run_and_one_shown_twice_has_two() {
+fn daylight_saving_skips_or_repeats_a_run() {
     let nightly = "CRON_TZ=Europe/Berlin 30 2 * * *";
     let spring = ["2026-03-28T01:30:00Z", "2026-03-30T00:30:00Z"];
-    assert_eq!(first(nightly, "2026-03-28T00:00:00Z", 2), spring);
+    assert_eq!(first_runs(nightly, "2026-03-28T00:00:00Z", 2), spring);
     let autumn = ["2026-10-24T00:30:00Z", "2026-10-25T00:30:00Z", "2026-10-25T01:30:00Z", "2026-10-26T01:30:00Z"];
-    assert_eq!(first(nightly, "2026-10-23T12:00:00Z", 4), autumn);
+    assert_eq!(first_runs(nightly, "2026-10-23T12:00:00Z", 4), autumn);
 }
 
-/// Zones with odd offsets, half-hour summer time, midnight changes, a day left out, and none.
+/// Includes unusual offsets, a half-hour daylight saving shift, a shift at midnight and a skipped day.
 const ZONES: [&str; 8] = [
     "",
     "TZ=UTC ",
@@ -127,8 +126,8 @@ const ZONES: [&str; 8] = [
 ];
 
 /// Returns a field: a star, a number, a range, a list or a step.
-fn part(least: u32, most: u32) -> impl Strategy<Value = String> {
-    let number = least..=most;
+fn arbitrary_field(min: u32, max: u32) -> impl Strategy<Value = String> {
+    let number = min..=max;
     prop_oneof![
         3 => Just("*".to_owned()),
         3 => number.clone().prop_map(|n| n.to_string()),
@@ -139,32 +138,39 @@ fn part(least: u32, most: u32) -> impl Strategy<Value = String> {
     ]
 }
 
-fn expression() -> impl Strategy<Value = String> {
-    let fields = (part(0, 59), part(0, 23), part(1, 31), part(1, 12), part(0, 6));
-    (proptest::sample::select(&ZONES[..]), fields)
-        .prop_map(|(zone, (m, h, d, mo, w))| format!("{zone}{m} {h} {d} {mo} {w}"))
+fn arbitrary_expression() -> impl Strategy<Value = String> {
+    let fields = (
+        arbitrary_field(0, 59),
+        arbitrary_field(0, 23),
+        arbitrary_field(1, 31),
+        arbitrary_field(1, 12),
+        arbitrary_field(0, 6),
+    );
+    (proptest::sample::select(&ZONES[..]), fields).prop_map(|(zone, (minute, hour, day, month, weekday))| {
+        format!("{zone}{minute} {hour} {day} {month} {weekday}")
+    })
 }
 
-/// Returns the runs of a span by looking at the clock at every minute of it.
-fn minute_by_minute(cron: &Cron, from: Timestamp, minutes: i64) -> Vec<Timestamp> {
+/// Finds the runs in a period by testing each of its minutes.
+fn brute_force_runs(cron: &Cron, from: Timestamp, minutes: i64) -> Vec<Timestamp> {
     let minute = |n: i64| from.checked_add(SignedDuration::from_mins(n)).unwrap();
-    let shown = |at: &Timestamp| {
-        let clock = at.to_zoned(cron.clock.clone());
-        cron.is_on(clock.date())
-            && cron.hour.has(clock.hour())
-            && cron.minute.has(clock.minute())
-            && clock.second() == 0
+    let is_due = |time: &Timestamp| {
+        let local = time.to_zoned(cron.time_zone.clone());
+        cron.matches_date(local.date())
+            && cron.hour.contains(local.hour())
+            && cron.minute.contains(local.minute())
+            && local.second() == 0
     };
-    (1..=minutes).map(minute).filter(shown).collect()
+    (1..=minutes).map(minute).filter(is_due).collect()
 }
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
     #[test]
-    fn runs_are_what_the_clock_shows_minute_by_minute(
-        text in expression(),
-        // Days around changes of clocks, Samoa's lost 30 December 2011 and the last midnight change of Brazil included.
+    fn due_times_match_a_brute_force_search(
+        text in arbitrary_expression(),
+        // Days around clock changes, including Samoa's skipped 30 December 2011 and Brazil's changes at midnight.
         day in proptest::sample::select(&["2026-03-28", "2026-10-24", "2026-04-04", "2026-10-03", "2018-02-17", "2018-11-03",
             "2011-12-29", "2026-11-22", "2028-02-28", "2026-12-31"][..]),
         start in 0_i64..1440,
@@ -174,11 +180,11 @@ proptest! {
         let from = from.checked_add(SignedDuration::from_mins(start)).unwrap();
         let until = from.checked_add(SignedDuration::from_mins(2 * 1440)).unwrap();
         let runs: Vec<Timestamp> = cron.runs_after(from).take_while(|run| *run <= until).collect();
-        prop_assert_eq!(runs, minute_by_minute(&cron, from, 2 * 1440), "{}", text);
+        prop_assert_eq!(runs, brute_force_runs(&cron, from, 2 * 1440), "{}", text);
     }
 
     #[test]
-    fn two_expressions_that_run_in_one_minute_can_meet(a in expression(), b in expression()) {
+    fn expressions_with_a_common_run_can_coincide(a in arbitrary_expression(), b in arbitrary_expression()) {
         let from: Timestamp = "2026-11-22T00:00:00Z".parse().unwrap();
         let until: Timestamp = "2026-12-22T00:00:00Z".parse().unwrap();
         let runs = |text: &str| -> std::collections::BTreeSet<Timestamp> {

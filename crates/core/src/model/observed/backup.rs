@@ -1,26 +1,25 @@
-//! A `PerconaXtraDBClusterBackup` as the API server has it (docs/operator.md 1 and 2).
+//! A live `PerconaXtraDBClusterBackup`, called a Backup for short (docs/operator.md 1 and 2).
 
 use std::fmt;
 
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::workload::{BACKUP, BACKUP_OLD, JOB};
-use super::{Meta, condition, text, time};
+use super::workload::{BACKUP_NAME_LABEL, JOB_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL};
+use super::{Meta, find_condition, parse_time, string_or_empty};
 use crate::model::location::endpoint_in;
 use crate::model::version::{Quirk, Rules, Version};
 
-/// The label that names the schedule, behind five letters of a checksum and a dash (docs/operator.md 2; crVersion 1.16 and newer).
-const ANCESTOR: &str = "percona.com/backup-ancestor";
-/// The same label of older clusters.
-const ANCESTOR_OLD: &str = "ancestor";
-/// The label that tells scheduled ones.
-const TYPE: &str = "percona.com/backup-type";
-/// How long the checksum and its dash are.
-const CHECKSUM: usize = 6;
-/// The label of a test backup of leeward's with its incident.
+/// From crVersion 1.16 on, this label has the value `<5-digit checksum>-<schedule>` (docs/operator.md 2).
+const SCHEDULE_LABEL: &str = "percona.com/backup-ancestor";
+const LEGACY_SCHEDULE_LABEL: &str = "ancestor";
+/// Scheduled Backups have the value `cron`.
+const BACKUP_TYPE_LABEL: &str = "percona.com/backup-type";
+/// The length of the checksum and the dash in [`SCHEDULE_LABEL`].
+const CHECKSUM_PREFIX_LENGTH: usize = 6;
+/// The label with the incident id on leeward's test backups.
 pub const INCIDENT_LABEL: &str = "leeward/incident";
-/// The label of a test backup of leeward's with the digest of the change that it was made to prove.
+/// The label with the digest of the tested change on leeward's test backups.
 pub const CHANGE_LABEL: &str = "leeward/change";
 
 #[derive(Debug, Clone, PartialEq)]
@@ -30,58 +29,58 @@ pub struct BackupObject {
     pub cluster: String,
     /// `spec.storageName`.
     pub storage: String,
-    /// The schedule that made it, where one did: empty where its name is not known.
+    /// The schedule that created the Backup. `None` for an on-demand Backup, and empty if the name is unknown.
     pub schedule: Option<String>,
     /// Whether its schedule is named only by the label of crVersion 1.15 and older.
     pub has_legacy_labels: bool,
-    /// What it was made to prove, where leeward made it and says so.
-    pub made_for: Option<MadeFor>,
-    /// How far it is.
+    /// Set if this is one of leeward's test backups.
+    // RENAME: tested_change
+    pub made_for: Option<TestedChange>,
     pub state: BackupState,
-    /// `status.error`, empty where there is none: the operator leaves it empty when a Job fails (docs/operator.md 2).
+    /// `status.error`. The operator leaves it empty when a Job fails (docs/operator.md 2).
     pub error: String,
     /// `status.completed`.
     pub completed: Option<Timestamp>,
     /// `status.destination`: `s3://bucket/prefix/name`, `pvc/name`, `azure://…`; empty until it is known.
     pub destination: String,
     /// `status.latestRestorableTime`.
+    // RENAME: latest_restorable_time
     pub restorable: Option<Timestamp>,
-    /// Whether binlogs follow it without a gap, where the operator says so (condition `PITRReady`).
+    /// The condition `PITRReady`: whether the binlogs after this backup have no gap.
     pub pitr_ready: Option<bool>,
-    /// `status.s3`, as it is; null where it has none. The endpoint that restores and deletions use.
+    /// `status.s3`, or null. Restores and deletions use these settings.
     pub s3: Value,
-    /// `status.verifyTLS`: whether the certificate of that endpoint is checked, where the operator says so.
+    /// `status.verifyTLS`.
     pub verifies_tls: Option<bool>,
 }
 
-/// What a test backup of leeward's was made to prove.
+/// The change that a test backup was created to verify.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct MadeFor {
+pub struct TestedChange {
     pub incident: String,
-    /// The digest of the change as the base had it then.
+    /// The digest of the change on the base branch when the backup was created.
     pub change: String,
 }
 
 /// `status.state`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum BackupState {
-    /// The operator has not taken it up.
+    /// The operator has not processed the Backup yet.
     New,
-    /// It waits for the cluster.
+    /// The Backup is waiting for the cluster.
     Suspended,
-    /// Its Job is made.
+    /// The Job has been created.
     Starting,
-    /// Its Job runs.
     Running,
-    /// It failed, for good.
+    /// The Backup failed and will not be retried.
     Failed,
     Succeeded,
-    /// A state that is not known here.
+    /// A state that leeward does not know.
     Other,
 }
 
 impl BackupState {
-    /// Returns whether it changes no more.
+    // RENAME: is_finished
     pub fn is_over(self) -> bool {
         matches!(self, Self::Failed | Self::Succeeded)
     }
@@ -111,40 +110,42 @@ impl BackupObject {
         self.meta.finalizers.iter().position(deletes_data)
     }
 
-    /// Returns the endpoint that the operator wrote down, where it did.
+    /// Returns the canonical endpoint from `status.s3`.
     pub fn endpoint(&self) -> Option<String> {
         let url = self.s3["endpointUrl"].as_str().filter(|url| !url.is_empty())?;
         Some(endpoint_in(url, self.s3["region"].as_str().filter(|region| !region.is_empty())))
     }
 
+    // RENAME: from_value
     pub fn read(object: &Value) -> Self {
         let spec = &object["spec"];
         let status = &object["status"];
         let labels = &object["metadata"]["labels"];
         Self {
             meta: Meta::read(object),
-            cluster: text(&spec["pxcCluster"]),
-            storage: text(&spec["storageName"]),
-            schedule: schedule(labels),
-            has_legacy_labels: labels[ANCESTOR].is_null() && !labels[ANCESTOR_OLD].is_null(),
-            made_for: made_for(labels),
-            state: state(status["state"].as_str().unwrap_or_default()),
-            error: text(&status["error"]),
-            completed: time(&status["completed"]),
-            destination: text(&status["destination"]),
-            restorable: time(&status["latestRestorableTime"]),
-            pitr_ready: pitr_ready(status),
+            cluster: string_or_empty(&spec["pxcCluster"]),
+            storage: string_or_empty(&spec["storageName"]),
+            schedule: schedule_name(labels),
+            has_legacy_labels: labels[SCHEDULE_LABEL].is_null() && !labels[LEGACY_SCHEDULE_LABEL].is_null(),
+            made_for: tested_change(labels),
+            state: parse_state(status["state"].as_str().unwrap_or_default()),
+            error: string_or_empty(&status["error"]),
+            completed: parse_time(&status["completed"]),
+            destination: string_or_empty(&status["destination"]),
+            restorable: parse_time(&status["latestRestorableTime"]),
+            pitr_ready: is_pitr_ready(status),
             s3: status["s3"].clone(),
             verifies_tls: status["verifyTLS"].as_bool(),
         }
     }
 
-    /// Reads the Backups of a namespace. Up to 1.19, the operator can write the restorable time of one cluster into a Backup of
-    /// another (docs/operator.md 9): then none is believed.
+    /// Parses the Backups of a namespace. Up to 1.19, the operator can write one cluster's restorable time into another
+    /// cluster's Backup (docs/operator.md 9), so these times are dropped if the namespace has several clusters.
+    // RENAME: from_namespace_list
     pub fn read_all(objects: &[Value], cr_version: &str) -> Vec<Self> {
         let mut backups: Vec<Self> = objects.iter().map(Self::read).collect();
-        let is_shared = backups.iter().any(|backup| backup.cluster != backups[0].cluster);
-        if is_shared && Version::parse(cr_version).is_ok_and(|version| version.minor <= 19) {
+        let has_several_clusters = backups.iter().any(|backup| backup.cluster != backups[0].cluster);
+        if has_several_clusters && Version::parse(cr_version).is_ok_and(|version| version.minor <= 19) {
             for backup in &mut backups {
                 backup.restorable = None;
             }
@@ -152,46 +153,50 @@ impl BackupObject {
         backups
     }
 
-    /// Returns the name of its Job: at most 63 characters, and a letter or a digit at the end.
+    /// Returns the name of the Backup's Job, truncated as the operator does.
+    // RENAME: job_name
     pub fn job(&self) -> String {
         let name: String = format!("xb-{}", self.meta.name).chars().take(63).collect();
         name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric()).to_owned()
     }
 
-    /// Returns the label that its pods have (docs/operator.md 2).
+    /// Returns the label selector for the Backup's pods (docs/operator.md 2).
+    // RENAME: pod_selector
     pub fn selector(&self, rules: &Rules) -> String {
         match (rules.cr.minor, rules.operator.minor) {
-            (16.., _) => format!("{BACKUP}={}", self.meta.name),
-            (_, 13..) => format!("{BACKUP_OLD}={}", self.meta.name),
-            _ => format!("{JOB}={}", self.job()),
+            (16.., _) => format!("{BACKUP_NAME_LABEL}={}", self.meta.name),
+            (_, 13..) => format!("{LEGACY_BACKUP_NAME_LABEL}={}", self.meta.name),
+            _ => format!("{JOB_NAME_LABEL}={}", self.job()),
         }
     }
 }
 
-/// Returns the schedule that made a Backup.
-fn schedule(labels: &Value) -> Option<String> {
-    let ancestor = [ANCESTOR, ANCESTOR_OLD].iter().find_map(|label| labels[*label].as_str());
-    let name = ancestor.and_then(|ancestor| ancestor.get(CHECKSUM..)).filter(|name| !name.is_empty());
-    let is_scheduled = labels[TYPE] == "cron" || labels["type"] == "cron";
+fn schedule_name(labels: &Value) -> Option<String> {
+    let ancestor = [SCHEDULE_LABEL, LEGACY_SCHEDULE_LABEL].iter().find_map(|label| labels[*label].as_str());
+    let name = ancestor.and_then(|ancestor| ancestor.get(CHECKSUM_PREFIX_LENGTH..)).filter(|name| !name.is_empty());
+    let is_scheduled = labels[BACKUP_TYPE_LABEL] == "cron" || labels["type"] == "cron";
     name.map(str::to_owned).or_else(|| is_scheduled.then(String::new))
 }
 
-/// Returns what a Backup of leeward's was made to prove.
-fn made_for(labels: &Value) -> Option<MadeFor> {
+fn tested_change(labels: &Value) -> Option<TestedChange> {
     let label = |name: &str| labels[name].as_str().map(str::to_owned);
-    Some(MadeFor { incident: label(INCIDENT_LABEL)?, change: label(CHANGE_LABEL)? })
+    Some(TestedChange { incident: label(INCIDENT_LABEL)?, change: label(CHANGE_LABEL)? })
 }
 
-/// Returns the state of a word.
-fn state(word: &str) -> BackupState {
-    use BackupState::{Failed, New, Other, Running, Starting, Succeeded, Suspended};
-    let known = [Suspended, Starting, Running, Failed, Succeeded].into_iter().find(|state| state.to_string() == word);
-    known.unwrap_or(if word.is_empty() { New } else { Other })
+fn parse_state(state: &str) -> BackupState {
+    match state {
+        "" => BackupState::New,
+        "Suspended" => BackupState::Suspended,
+        "Starting" => BackupState::Starting,
+        "Running" => BackupState::Running,
+        "Failed" => BackupState::Failed,
+        "Succeeded" => BackupState::Succeeded,
+        _ => BackupState::Other,
+    }
 }
 
-/// Returns what the condition `PITRReady` says.
-fn pitr_ready(status: &Value) -> Option<bool> {
-    match condition(status, "PITRReady")["status"].as_str()? {
+fn is_pitr_ready(status: &Value) -> Option<bool> {
+    match find_condition(status, "PITRReady")["status"].as_str()? {
         "True" => Some(true),
         "False" => Some(false),
         _ => None,
@@ -205,7 +210,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_scheduled_backup_names_its_schedule_and_what_it_wrote() {
+    fn parses_a_scheduled_backup() {
         let backup = BackupObject::read(&json!({
             "metadata": {"namespace": "pxc", "name": "cron-x", "uid": "u", "creationTimestamp": "2026-11-22T03:00:00Z",
                 "labels": {"percona.com/backup-ancestor": "1a2b3-daily", "percona.com/backup-type": "cron"},
@@ -224,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_absent_is_not_filled_in() {
+    fn missing_fields_stay_empty() {
         let backup = BackupObject::read(&json!({"metadata": {"name": "mine"}, "spec": {}, "status": {"state": "Odd"}}));
         assert_eq!((backup.schedule.as_deref(), backup.state, backup.pitr_ready), (None, BackupState::Other, None));
         assert_eq!((backup.completed, backup.s3, backup.error), (None, Value::Null, String::new()));
@@ -232,26 +237,28 @@ mod tests {
     }
 
     #[test]
-    fn a_restorable_time_that_may_be_of_another_cluster_is_not_believed() {
-        let of = |cluster: &str| json!({"spec": {"pxcCluster": cluster}, "status": {"latestRestorableTime": "2026-11-22T03:00:00Z"}});
-        let known = |clusters: [&str; 2], version: &str| {
-            BackupObject::read_all(&clusters.map(of), version).iter().all(|backup| backup.restorable.is_some())
+    fn drops_restorable_times_that_may_belong_to_another_cluster() {
+        let backup_of_cluster = |cluster: &str| json!({"spec": {"pxcCluster": cluster}, "status": {"latestRestorableTime": "2026-11-22T03:00:00Z"}});
+        let has_restorable_times = |clusters: [&str; 2], version: &str| {
+            BackupObject::read_all(&clusters.map(backup_of_cluster), version)
+                .iter()
+                .all(|backup| backup.restorable.is_some())
         };
-        assert!(known(["a", "a"], "1.19.0") && known(["a", "b"], "1.20.0"));
-        assert!(!known(["a", "b"], "1.19.0"));
+        assert!(has_restorable_times(["a", "a"], "1.19.0") && has_restorable_times(["a", "b"], "1.20.0"));
+        assert!(!has_restorable_times(["a", "b"], "1.19.0"));
     }
 
     #[test]
-    fn a_job_and_its_pods_are_found_as_each_operator_names_them() {
-        let named = |name: &str| BackupObject::read(&json!({"metadata": {"name": name}}));
-        let cut = format!("{}.b", "a".repeat(59));
-        assert_eq!(named(&cut).job(), format!("xb-{}", "a".repeat(59)));
-        let of = |operator: &str, cr: &str| {
+    fn job_name_and_pod_selector_match_the_operator_version() {
+        let backup_named = |name: &str| BackupObject::read(&json!({"metadata": {"name": name}}));
+        let long_name = format!("{}.b", "a".repeat(59));
+        assert_eq!(backup_named(&long_name).job(), format!("xb-{}", "a".repeat(59)));
+        let selector = |operator: &str, cr: &str| {
             let version = |text| Version::parse(text).ok();
-            named("b1").selector(&Rules::new(version(operator), version(cr)).unwrap())
+            backup_named("b1").selector(&Rules::new(version(operator), version(cr)).unwrap())
         };
-        assert_eq!(of("1.20.0", "1.16.0"), "percona.com/backup-name=b1");
-        assert_eq!(of("1.20.0", "1.15.0"), "backup-name=b1");
-        assert_eq!(of("1.12.0", "1.12.0"), "job-name=xb-b1");
+        assert_eq!(selector("1.20.0", "1.16.0"), "percona.com/backup-name=b1");
+        assert_eq!(selector("1.20.0", "1.15.0"), "backup-name=b1");
+        assert_eq!(selector("1.12.0", "1.12.0"), "job-name=xb-b1");
     }
 }

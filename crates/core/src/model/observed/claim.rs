@@ -1,25 +1,25 @@
-//! A claim of a volume as the API server has it.
+//! A live `PersistentVolumeClaim`.
 
 use serde_json::Value;
 
-use super::{Meta, text};
+use super::{Meta, string_or_empty};
 
-/// A `PersistentVolumeClaim`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ClaimState {
     pub meta: Meta,
     /// `status.phase`: `Pending`, `Bound`, `Lost`.
     pub phase: String,
-    /// `spec.storageClassName`, empty where it is the default one.
+    /// `spec.storageClassName`, or empty for the default class.
     pub storage_class: String,
 }
 
 impl ClaimState {
+    // RENAME: from_value
     pub fn read(object: &Value) -> Self {
         Self {
             meta: Meta::read(object),
-            phase: text(&object["status"]["phase"]),
-            storage_class: text(&object["spec"]["storageClassName"]),
+            phase: string_or_empty(&object["status"]["phase"]),
+            storage_class: string_or_empty(&object["spec"]["storageClassName"]),
         }
     }
 }

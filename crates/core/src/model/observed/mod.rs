@@ -1,6 +1,6 @@
-//! What the API server showed of a cluster and of all that its backups need, as types: read once from the values of
-//! `model::live`, so that diagnosis, risk clock and verdict speak of the same facts. Must never fill in what was not
-//! there: what is absent or of another shape is `None` or empty.
+//! Typed views of a live cluster and its Backups, Jobs, pods, leases, events and volume claims.
+//!
+//! Parsing never fails and never guesses: a field that is missing or has an unexpected type becomes `None` or empty.
 
 mod backup;
 mod claim;
@@ -15,63 +15,56 @@ pub use workload::{ContainerState, EventLine, JobState, LeaseState, PodState};
 use jiff::Timestamp;
 use serde_json::Value;
 
-/// What every object says of itself.
+/// The `metadata` of an object.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Meta {
-    /// `metadata.namespace`, empty where it has none.
+    /// Empty for a cluster-scoped object.
     pub namespace: String,
-    /// `metadata.name`.
     pub name: String,
-    /// `metadata.uid`.
     pub uid: String,
-    /// When it was made.
+    /// `creationTimestamp`.
     pub created: Option<Timestamp>,
-    /// Since when it is being deleted.
+    /// `deletionTimestamp`.
     pub deleted: Option<Timestamp>,
-    /// What has to be done before it goes.
     pub finalizers: Vec<String>,
-    /// `metadata.generation`; 0 where it has none.
+    /// Zero if the object has no generation.
     pub generation: i64,
 }
 
 impl Meta {
-    /// Reads the metadata of an object.
+    // RENAME: from_object
     pub fn read(object: &Value) -> Self {
         let meta = &object["metadata"];
         Self {
-            namespace: text(&meta["namespace"]),
-            name: text(&meta["name"]),
-            uid: text(&meta["uid"]),
-            created: time(&meta["creationTimestamp"]),
-            deleted: time(&meta["deletionTimestamp"]),
-            finalizers: texts(&meta["finalizers"]),
+            namespace: string_or_empty(&meta["namespace"]),
+            name: string_or_empty(&meta["name"]),
+            uid: string_or_empty(&meta["uid"]),
+            created: parse_time(&meta["creationTimestamp"]),
+            deleted: parse_time(&meta["deletionTimestamp"]),
+            finalizers: string_list(&meta["finalizers"]),
             generation: meta["generation"].as_i64().unwrap_or_default(),
         }
     }
 }
 
-/// Returns the condition of a type; null where a status has none.
-fn condition<'a>(status: &'a Value, kind: &str) -> &'a Value {
+/// Returns the status condition of this type, or null.
+fn find_condition<'a>(status: &'a Value, kind: &str) -> &'a Value {
     let conditions = status["conditions"].as_array().into_iter().flatten();
     conditions.into_iter().find(|condition| condition["type"] == kind).unwrap_or(&Value::Null)
 }
 
-/// Returns a text; empty where there is none.
-fn text(value: &Value) -> String {
+fn string_or_empty(value: &Value) -> String {
     value.as_str().unwrap_or_default().to_owned()
 }
 
-/// Returns a list of texts.
-fn texts(value: &Value) -> Vec<String> {
+fn string_list(value: &Value) -> Vec<String> {
     value.as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
-/// Returns a time as Kubernetes writes it (RFC 3339).
-fn time(value: &Value) -> Option<Timestamp> {
+fn parse_time(value: &Value) -> Option<Timestamp> {
     value.as_str()?.parse().ok()
 }
 
-/// Returns a count; 0 where there is none.
-fn count(value: &Value) -> u32 {
+fn count_or_zero(value: &Value) -> u32 {
     value.as_u64().and_then(|count| u32::try_from(count).ok()).unwrap_or_default()
 }

@@ -1,28 +1,28 @@
-//! Jobs, pods, leases and events as the API server has them: of them what tells why a backup does not come to an end.
+//! The fields of live Jobs, pods, leases and events that explain why a backup does not finish.
 
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{BackupObject, Meta, condition, count, text, time};
-use crate::model::shell::kubectl;
+use super::{BackupObject, Meta, count_or_zero, find_condition, parse_time, string_or_empty};
+use crate::model::shell::kubectl_command;
+use crate::suggestion::SuggestedCommand;
 
-/// The label by which a pod of crVersion 1.16 and newer names its Backup (docs/operator.md 2).
-pub(super) const BACKUP: &str = "percona.com/backup-name";
-/// The same of older ones.
-pub(super) const BACKUP_OLD: &str = "backup-name";
-/// The label with the name of the Job, the only one of 1.12 and older.
-pub(super) const JOB: &str = "job-name";
+/// The label with the name of a pod's Backup, from crVersion 1.16 on (docs/operator.md 2).
+pub(super) const BACKUP_NAME_LABEL: &str = "percona.com/backup-name";
+pub(super) const LEGACY_BACKUP_NAME_LABEL: &str = "backup-name";
+/// Up to operator 1.12, only this label links a pod to its Backup.
+pub(super) const JOB_NAME_LABEL: &str = "job-name";
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct JobState {
     pub meta: Meta,
-    /// The Backup that it works for, as its labels say; empty where they do not.
+    /// The name of the Job's Backup according to its labels, or empty.
     pub backup: String,
-    /// Pods that failed.
+    /// The number of failed pods.
     pub failed: u32,
     /// `spec.backoffLimit`.
     pub backoff_limit: Option<u32>,
-    /// The reason of the condition `Failed`, where it is true: `BackoffLimitExceeded`, `DeadlineExceeded`.
+    /// The reason of the condition `Failed` if it is true, such as `BackoffLimitExceeded` or `DeadlineExceeded`.
     pub failure: Option<String>,
     /// Whether the condition `Complete` is true.
     pub is_complete: bool,
@@ -31,13 +31,14 @@ pub struct JobState {
 #[derive(Debug, Clone, PartialEq)]
 pub struct PodState {
     pub meta: Meta,
-    /// The Backup that it works for, as its labels say; empty where they do not.
+    /// The name of the pod's Backup according to its labels, or empty.
     pub backup: String,
     /// `status.phase`.
     pub phase: String,
-    /// Why the scheduler does not place it, in its words; empty where it is placed.
+    /// The scheduler's message if the pod cannot be scheduled, or empty.
+    // RENAME: scheduling_error
     pub unscheduled: String,
-    /// Its containers, those of the start first.
+    /// The init containers, followed by the others.
     pub containers: Vec<ContainerState>,
 }
 
@@ -46,79 +47,86 @@ pub struct PodState {
 pub struct ContainerState {
     pub name: String,
     pub image: String,
-    /// How often it was started again.
     pub restarts: u32,
-    /// Whether it runs.
     pub is_running: bool,
-    /// Since when it runs.
+    /// The start of the current run.
     pub started_at: Option<Timestamp>,
-    /// Why it waits: reason (`CrashLoopBackOff`, `CreateContainerConfigError`, `ImagePullBackOff`) and message.
+    /// The reason, such as `CrashLoopBackOff`, and the message of a waiting container.
     pub waiting: Option<(String, String)>,
-    /// How it ended: exit code and reason; of the run before, where it runs or waits again.
+    /// The exit code and reason of the latest termination, even if the container has been restarted since.
+    // RENAME: terminated
     pub ended: Option<(i64, String)>,
-    /// When that was.
+    // RENAME: terminated_at
     pub ended_at: Option<Timestamp>,
 }
 
+/// A Kubernetes event.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ObservedEvent
 pub struct EventLine {
-    /// The kind of what it is about.
+    /// The kind of the involved object.
     pub kind: String,
-    /// The name of what it is about.
+    /// The name of the involved object.
     pub name: String,
     pub reason: String,
     pub message: String,
-    /// How often it happened.
     pub count: u32,
-    /// When it last happened.
+    // RENAME: last_seen
     pub last: Option<Timestamp>,
 }
 
-/// A lease, as backups that must not run side by side hold it (docs/operator.md 12.7).
+/// The Lease that stops backups from running in parallel (docs/operator.md 12.7).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LeaseState {
     pub meta: Meta,
-    /// Who holds it: the name of a Backup; empty where nobody does.
+    /// `<name>-<uid>` of the Backup that holds the lease, or empty.
     pub holder: String,
 }
 
 impl JobState {
-    /// Returns the command that ends the Job of this name: its deadline, since neither it nor its Backup may be deleted
+    /// Returns a command that stops a Job by shortening its deadline. Deleting the Job or its Backup is unsafe
     /// (docs/operator.md 12.9).
-    pub fn ended(job: &str, namespace: &str) -> Option<String> {
-        let patch = kubectl("patch", ("job", job, Some(namespace)))?;
-        Some(format!("{patch} --type merge -p '{{\"spec\":{{\"activeDeadlineSeconds\":1}}}}'"))
+    // RENAME: stop_command
+    pub fn ended(job: &str, namespace: &str) -> Option<SuggestedCommand> {
+        let patch = kubectl_command("patch", "job", job, Some(namespace))?;
+        Some(patch.flag("--type", "merge").flag("-p", r#"{"spec":{"activeDeadlineSeconds":1}}"#))
     }
 
-    /// Returns whether it is at work no more.
+    // RENAME: is_finished
     pub fn is_over(&self) -> bool {
         self.is_complete || self.failure.is_some()
     }
 
+    // RENAME: from_value
     pub fn read(object: &Value) -> Self {
         let status = &object["status"];
-        let failed = condition(status, "Failed");
+        let failed = find_condition(status, "Failed");
         Self {
             meta: Meta::read(object),
-            backup: backup(object),
-            failed: count(&status["failed"]),
+            backup: owning_backup(object),
+            failed: count_or_zero(&status["failed"]),
             backoff_limit: object["spec"]["backoffLimit"].as_u64().and_then(|limit| u32::try_from(limit).ok()),
-            failure: (failed["status"] == "True").then(|| text(&failed["reason"])),
-            is_complete: condition(status, "Complete")["status"] == "True",
+            failure: (failed["status"] == "True").then(|| string_or_empty(&failed["reason"])),
+            is_complete: find_condition(status, "Complete")["status"] == "True",
         }
     }
 }
 
 impl PodState {
+    // RENAME: from_value
     pub fn read(object: &Value) -> Self {
         let status = &object["status"];
-        let scheduled = condition(status, "PodScheduled");
+        let scheduled = find_condition(status, "PodScheduled");
         let statuses = ["initContainerStatuses", "containerStatuses"].map(|field| status[field].as_array());
         Self {
             meta: Meta::read(object),
-            backup: backup(object),
-            phase: text(&status["phase"]),
-            unscheduled: if scheduled["status"] == "False" { text(&scheduled["message"]) } else { String::new() },
+            backup: owning_backup(object),
+            phase: string_or_empty(&status["phase"]),
+            unscheduled: if scheduled["status"] == "False" {
+                string_or_empty(&scheduled["message"])
+            } else {
+                String::new()
+            },
             containers: statuses.into_iter().flatten().flatten().map(ContainerState::read).collect(),
         }
     }
@@ -126,29 +134,36 @@ impl PodState {
 
 impl ContainerState {
     /// Reads an entry of `containerStatuses`.
+    // RENAME: from_status
     fn read(status: &Value) -> Self {
         let waiting = &status["state"]["waiting"];
-        let ended = [&status["state"]["terminated"], &status["lastState"]["terminated"]];
-        let ended = ended.into_iter().find(|ended| ended.is_object());
+        let terminated = [&status["state"]["terminated"], &status["lastState"]["terminated"]];
+        let terminated = terminated.into_iter().find(|terminated| terminated.is_object());
         Self {
-            name: text(&status["name"]),
-            image: text(&status["image"]),
-            restarts: count(&status["restartCount"]),
+            name: string_or_empty(&status["name"]),
+            image: string_or_empty(&status["image"]),
+            restarts: count_or_zero(&status["restartCount"]),
             is_running: status["state"]["running"].is_object(),
-            started_at: time(&status["state"]["running"]["startedAt"]),
-            waiting: waiting.is_object().then(|| (text(&waiting["reason"]), text(&waiting["message"]))),
-            ended: ended.map(|ended| (ended["exitCode"].as_i64().unwrap_or_default(), text(&ended["reason"]))),
-            ended_at: ended.and_then(|ended| time(&ended["finishedAt"])),
+            started_at: parse_time(&status["state"]["running"]["startedAt"]),
+            waiting: waiting
+                .is_object()
+                .then(|| (string_or_empty(&waiting["reason"]), string_or_empty(&waiting["message"]))),
+            ended: terminated.map(|terminated| {
+                (terminated["exitCode"].as_i64().unwrap_or_default(), string_or_empty(&terminated["reason"]))
+            }),
+            ended_at: terminated.and_then(|terminated| parse_time(&terminated["finishedAt"])),
         }
     }
 }
 
 impl EventLine {
     /// Reads an event of `v1` or `events.k8s.io/v1`.
+    // RENAME: from_value
     pub fn read(object: &Value) -> Self {
-        let about = if object["regarding"].is_object() { &object["regarding"] } else { &object["involvedObject"] };
+        let involved_object =
+            if object["regarding"].is_object() { &object["regarding"] } else { &object["involvedObject"] };
         let series = &object["series"];
-        let counts = [&object["count"], &series["count"], &object["deprecatedCount"]].map(count);
+        let counts = [&object["count"], &series["count"], &object["deprecatedCount"]].map(count_or_zero);
         let times = [
             &object["lastTimestamp"],
             &series["lastObservedTime"],
@@ -158,37 +173,39 @@ impl EventLine {
         ];
         let message = if object["message"].is_string() { &object["message"] } else { &object["note"] };
         Self {
-            kind: text(&about["kind"]),
-            name: text(&about["name"]),
-            reason: text(&object["reason"]),
-            message: text(message),
+            kind: string_or_empty(&involved_object["kind"]),
+            name: string_or_empty(&involved_object["name"]),
+            reason: string_or_empty(&object["reason"]),
+            message: string_or_empty(message),
             count: counts.into_iter().max().unwrap_or_default().max(1),
-            last: times.into_iter().find_map(time),
+            last: times.into_iter().find_map(parse_time),
         }
     }
 }
 
 impl LeaseState {
+    // RENAME: from_value
     pub fn read(object: &Value) -> Self {
-        Self { meta: Meta::read(object), holder: text(&object["spec"]["holderIdentity"]) }
+        Self { meta: Meta::read(object), holder: string_or_empty(&object["spec"]["holderIdentity"]) }
     }
 
-    /// Returns whether a Backup holds it.
     pub fn is_held_by(&self, backup: &BackupObject) -> bool {
         self.holder == format!("{}-{}", backup.meta.name, backup.meta.uid)
     }
 
-    /// Returns the command that frees it; never one that deletes its Backup, whose data may go with it.
-    pub fn freed(&self, namespace: &str) -> Option<String> {
-        kubectl("delete", ("lease", &self.meta.name, Some(namespace)))
+    /// Returns a command that deletes the lease. Deleting its Backup instead could delete the backup's data.
+    // RENAME: release_command
+    pub fn freed(&self, namespace: &str) -> Option<SuggestedCommand> {
+        kubectl_command("delete", "lease", &self.meta.name, Some(namespace))
     }
 }
 
-/// Returns the Backup that an object works for.
-fn backup(object: &Value) -> String {
+/// Returns the name of the Backup that a Job or pod belongs to, or an empty string.
+fn owning_backup(object: &Value) -> String {
     let labels = &object["metadata"]["labels"];
-    let named = [BACKUP, BACKUP_OLD].into_iter().find_map(|label| labels[label].as_str());
-    named.or_else(|| labels[JOB].as_str()?.strip_prefix("xb-")).unwrap_or_default().to_owned()
+    let backup_name =
+        [BACKUP_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL].into_iter().find_map(|label| labels[label].as_str());
+    backup_name.or_else(|| labels[JOB_NAME_LABEL].as_str()?.strip_prefix("xb-")).unwrap_or_default().to_owned()
 }
 
 #[cfg(test)]
@@ -198,7 +215,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pod_says_why_it_does_not_run() {
+    fn parses_why_a_pod_is_not_running() {
         let pod = PodState::read(&json!({
             "metadata": {"name": "xb-1", "labels": {"percona.com/backup-name": "b1"}},
             "status": {"phase": "Pending",
@@ -219,12 +236,12 @@ mod tests {
         let running = JobState::read(&json!({"spec": {"backoffLimit": 10}, "status": {"failed": 3, "active": 1}}));
         assert_eq!((running.failed, running.failure, running.backoff_limit), (3, None, Some(10)));
         let conditions = json!([{"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]);
-        let over = JobState::read(&json!({"status": {"conditions": conditions}}));
-        assert_eq!(over.failure.as_deref(), Some("BackoffLimitExceeded"));
+        let failed = JobState::read(&json!({"status": {"conditions": conditions}}));
+        assert_eq!(failed.failure.as_deref(), Some("BackoffLimitExceeded"));
     }
 
     #[test]
-    fn events_of_both_kinds_read_alike() {
+    fn both_event_apis_give_the_same_result() {
         let old = EventLine::read(&json!({"involvedObject": {"kind": "Pod", "name": "p"}, "type": "Warning",
             "reason": "Failed", "message": "m", "count": 4, "lastTimestamp": "2026-11-22T03:00:00Z"}));
         let new = EventLine::read(&json!({"regarding": {"kind": "Pod", "name": "p"}, "type": "Warning",

@@ -14,7 +14,7 @@ use crate::model::object::ObjectId;
 /// Returns the ID of `argocd-cm`. The namespace defaults to `argocd`.
 // RENAME: config_map_id
 pub(crate) fn config_map(namespace: Option<&str>) -> ObjectId {
-    ObjectId::within(("", "v1", "ConfigMap"), (namespace.unwrap_or("argocd"), "argocd-cm"))
+    ObjectId::namespaced("", "v1", "ConfigMap", namespace.unwrap_or("argocd"), "argocd-cm")
 }
 
 /// Infers the tracking method from live objects, and returns findings about the settings that remain unknown.
@@ -44,7 +44,7 @@ fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &Trouble) -> Finding
         error.fact
     );
     let finding = if is_failure && is_respected { Finding::warn } else { Finding::note };
-    error.hint.iter().fold(finding("ignored-not-read", message), Finding::hint)
+    finding("ignored-not-read", message).optional_hint(error.hint.as_ref())
 }
 
 fn assumed_tracking_finding(error: &Trouble) -> Finding {

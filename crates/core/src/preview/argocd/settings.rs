@@ -120,7 +120,7 @@ impl ArgoSettings {
     /// Returns the project of the Application.
     pub(crate) fn project_id(&self) -> ObjectId {
         let namespace = self.identity.as_ref().map_or("argocd", |application| application.namespace.as_str());
-        ObjectId::within((ARGO_GROUP, "v1alpha1", "AppProject"), (namespace, &self.project))
+        ObjectId::namespaced(ARGO_GROUP, "v1alpha1", "AppProject", namespace, &self.project)
     }
 
     /// Returns whether the sync leaves ignored differences alone.

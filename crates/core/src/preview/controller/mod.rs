@@ -246,13 +246,13 @@ fn find_tracked_owner(root_change: &Deployed, in_git: Option<&Object>, live: &Li
         let namespace_label = format!("{FLUX_GROUP}/namespace");
         if let (Some(name), Some(namespace)) = (label(value, &name_label), label(value, &namespace_label)) {
             return Some(TrackedOwner {
-                id: ObjectId::within((FLUX_GROUP, "v1", "Kustomization"), (namespace, name)),
+                id: ObjectId::namespaced(FLUX_GROUP, "v1", "Kustomization", namespace, name),
                 evidence: format!("the labels `{name_label}` and `namespace`"),
             });
         }
         let app = annotation(value, TRACKING_ID)?.split(':').next()?;
         let (namespace, name) = app.split_once('_').unwrap_or(("argocd", app));
-        let id = ObjectId::within((ARGO_GROUP, "v1alpha1", "Application"), (namespace, name));
+        let id = ObjectId::namespaced(ARGO_GROUP, "v1alpha1", "Application", namespace, name);
         Some(TrackedOwner { id, evidence: format!("the annotation `{TRACKING_ID}`") })
     })
 }

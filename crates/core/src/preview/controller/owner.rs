@@ -67,7 +67,7 @@ fn unread_finding(id: &ObjectId, error: &Trouble, is_in_git: bool) -> Finding {
 // RENAME: read_error_finding
 pub(crate) fn remark(id: &'static str, message: String, error: &Trouble) -> Finding {
     let finding = if error.reason.is_failure() { Finding::warn } else { Finding::note };
-    error.hint.iter().fold(finding(id, message), Finding::hint)
+    finding(id, message).optional_hint(error.hint.as_ref())
 }
 
 /// Returns whether two IDs can refer to the same owner. A missing namespace matches any namespace.

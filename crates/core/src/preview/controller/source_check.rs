@@ -12,11 +12,12 @@ use crate::model::git_address::GitAddress;
 use crate::model::live::{Absence, Live, Reading, Reason, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::model::shell::operand;
+use crate::model::shell::{is_safe_operand, operand};
 use crate::model::url::without_user;
 use crate::preview::argocd::settings::HydratorBranches;
 use crate::preview::phrases::{MERGING_INTO, SUSPENDED, UNTIL_FOLLOWED};
 use crate::preview::{Action, ApplyMethod, Basis, Merged, ObjectPreview};
+use crate::suggestion::SuggestedCommand;
 
 /// How the controller's Git source relates to the target of the merge.
 #[derive(Debug, Clone, PartialEq)]
@@ -48,9 +49,11 @@ pub(crate) fn following(controller: &RootController, root: &RepoPath, live: &Liv
             "`{owner}` applies `{}`, which is not a remote of this repository: unless both are the same, merging changes nothing there",
             without_user(address)
         );
-        let hint = operand(&without_user(address)).map(|address| format!("git remote add deployed {address}"));
+        let url = without_user(address);
+        let hint = is_safe_operand(&url)
+            .then(|| SuggestedCommand::git("remote").operand("add").operand("deployed").operand(url));
         let finding = Finding::warn("owner-of-other-repository", message);
-        return SourceCheck::OtherRepository(hint.into_iter().fold(finding, Finding::hint));
+        return SourceCheck::OtherRepository(finding.optional_hint(hint));
     }
     if !origin.revision.differs_from(merged.branch.as_deref(), merged.is_default) {
         return SourceCheck::Matches(obstacle);
@@ -73,7 +76,7 @@ fn staging_finding(branches: &HydratorBranches) -> Finding {
 fn suspended_finding(source: &ObjectId) -> Finding {
     let names = operand(&source.name).zip(source.namespace.as_deref().and_then(operand));
     let hint = names.map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
-    hint.into_iter().fold(Finding::warn("suspended", format!("`{source}`{SUSPENDED}")), Finding::hint)
+    Finding::warn("suspended", format!("`{source}`{SUSPENDED}")).optional_hint(hint)
 }
 
 /// Returns the URL and revision of a Flux source, with a warning if it is suspended.

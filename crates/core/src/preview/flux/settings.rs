@@ -108,7 +108,7 @@ fn build_annotation(option: &str) -> Option<&'static str> {
 fn parse_source_ref(reference: &Value, namespace: &str) -> Option<ObjectId> {
     let text = |name: &str| reference.get(name).and_then(Value::as_str).filter(|text| !text.is_empty());
     let namespace = text("namespace").unwrap_or(namespace);
-    Some(ObjectId::within((SOURCE_GROUP, "v1", text("kind")?), (namespace, text("name")?)))
+    Some(ObjectId::namespaced(SOURCE_GROUP, "v1", text("kind")?, namespace, text("name")?))
 }
 
 /// Parses an entry of `spec.dependsOn`, which defaults to the `namespace` of the Kustomization.

@@ -3,7 +3,7 @@
 use crate::model::finding::Finding;
 use crate::model::live::Absence;
 use crate::model::object::ObjectId;
-use crate::model::shell::kubectl;
+use crate::model::shell::kubectl_command;
 use crate::preview::api_server::refusal::ApplyRefusal;
 use crate::preview::api_server::{dry_run, refusal, undeclared};
 use crate::preview::context::RootContext;
@@ -72,6 +72,6 @@ fn check_prerequisites(id: &ObjectId, absence: Absence, context: &RootContext<'_
     if absence == Absence::Kind {
         return Some(Finding::warn("kind-missing", message));
     }
-    let hint = kubectl("create", ("namespace", namespace, None));
-    Some(hint.into_iter().fold(Finding::warn("namespace-missing", message), Finding::hint))
+    let hint = kubectl_command("create", "namespace", namespace, None);
+    Some(Finding::warn("namespace-missing", message).optional_hint(hint))
 }

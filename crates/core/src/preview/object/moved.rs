@@ -9,7 +9,7 @@ use crate::model::finding::Finding;
 use crate::model::live::{Reason, Trouble};
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
-use crate::model::shell::kubectl_of;
+use crate::model::shell::kubectl_command_for;
 use crate::preview::argocd::settings::SYNC_OPTIONS;
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::DesiredObject;
@@ -83,8 +83,8 @@ pub(crate) fn handover(id: &ObjectId, live: &Value, old: ControlledRoot<'_>, new
                 ApplyMethod::Flux => format!("{FLUX_GROUP}/prune=disabled"),
                 ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => format!("{SYNC_OPTIONS}=Prune=false"),
             };
-            let hint = kubectl_of("annotate", id).map(|command| format!("{command} {annotation}"));
-            PruneOutcome::Unsure(hint.into_iter().fold(Trouble::new(Reason::Undecided, message), Trouble::hint))
+            let hint = kubectl_command_for("annotate", id).map(|command| command.operand(annotation));
+            PruneOutcome::Unsure(Trouble::new(Reason::Undecided, message).optional_hint(hint))
         }
     }
 }

@@ -26,7 +26,7 @@ static OPERATORS: [(&str, LazyLock<Value>); 9] = [
 ];
 /// The metadata that every object has.
 pub(super) static METADATA: LazyLock<Node> = LazyLock::new(|| {
-    let namespace = ObjectId::within(("", "v1", "Namespace"), ("", ""));
+    let namespace = ObjectId::namespaced("", "v1", "Namespace", "", "");
     let root = openapi::of_document(&KUBERNETES, &namespace);
     root.and_then(|root| root.child("metadata").cloned()).unwrap_or_else(Node::anything)
 });

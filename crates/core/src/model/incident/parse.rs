@@ -1,5 +1,7 @@
-//! Bytes of Git → an incident. Anybody may push a branch: what is read here is shown, typed and written again, so a file that
-//! leeward would not have written must never pass for one of its own.
+//! Parses and validates `incident.yaml`.
+//!
+//! The file is untrusted, because anyone may push a branch. Its values end up in reports, suggested commands and new
+//! commits, so values that leeward would not have written are rejected.
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -12,45 +14,39 @@ use crate::model::name::{IncidentId, object_name};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
-/// What tells the format of a file.
 #[derive(Deserialize, Default)]
 #[serde(default, rename_all = "camelCase")]
-struct Header {
-    /// The format.
+struct FormatHeader {
     api_version: String,
-    /// What it describes.
     kind: String,
 }
 
 impl Incident {
-    /// Parses the file.
-    ///
-    /// # Errors
-    /// Refuses other formats, unknown fields, ids that are none, and fields that leeward would not have written.
+    /// Parses the file. Fails on other format versions, unknown fields and invalid values.
     pub fn parse(text: &str) -> Result<Self, Failure> {
-        // Before its fields: those of another format are others.
-        let header: Header = yaml::parse(text)?;
+        // Check the format first, so that a newer file is not reported as having unknown fields.
+        let header: FormatHeader = yaml::parse(text)?;
         if header.api_version != "leeward/v1" || header.kind != "Incident" {
             let found = format!("`{}` `{}`", header.api_version.escape_debug(), header.kind.escape_debug());
             return Err(refused(format!("{found} is not `leeward/v1` `Incident`: written by a newer leeward?")));
         }
         let mut incident: Self = yaml::parse(text)?;
-        // Files of leeward 0.1 have it as the user wrote it.
+        // leeward 0.1 recorded AWS endpoints without normalizing them.
         if let Some(endpoint) = amazon(&incident.from.endpoint, None) {
             incident.from.endpoint = endpoint;
         }
         IncidentId::parse(&incident.id)?;
-        incident.check()?;
+        incident.validate()?;
         Ok(incident)
     }
 
-    /// Returns what bytes of a tree say; `None` where they are no incident of leeward's.
+    /// Parses a Git blob, or returns `None` if it is not a valid incident file.
+    // RENAME: from_bytes
     pub fn of_bytes(bytes: &[u8]) -> Option<Self> {
         Self::parse(std::str::from_utf8(bytes).ok()?).ok()
     }
 
-    /// Refuses fields that no leeward wrote: what is read here is shown, typed and written again.
-    fn check(&self) -> Result<(), Failure> {
+    fn validate(&self) -> Result<(), Failure> {
         if self.opened_at.parse::<Timestamp>().is_err() {
             let text = self.opened_at.escape_debug();
             return Err(refused(format!("`opened_at` `{text}` of the incident is not an RFC 3339 time")));
@@ -58,28 +54,31 @@ impl Incident {
         if self.stage == Stage::Cleanup {
             return Err(refused("an incident has no stage `cleanup`: its file goes then"));
         }
-        let all = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
-        if let Some((field, text)) = control(&all, "") {
+        let fields = serde_json::to_value(self).map_err(|error| refused(error.to_string()))?;
+        if let Some((field, text)) = find_control_character(&fields, "") {
             let text = text.escape_debug();
             return Err(refused(format!("`{field}` `{text}` of the incident has a control character")));
         }
         if RepoPath::parse(&self.cluster.root).is_err() {
-            let fact =
+            let message =
                 format!("`cluster/root` `{}` of the incident is not a path inside the repository", self.cluster.root);
-            return Err(refused(fact));
+            return Err(refused(message));
         }
-        self.confirmed_backup.as_deref().map_or(Ok(()), |name| object_name("`confirmed_backup`", name).map(drop))
+        if let Some(name) = &self.confirmed_backup {
+            object_name("`confirmed_backup`", name)?;
+        }
+        Ok(())
     }
 }
 
-/// Returns the first text with a control character, and the field it is in.
-fn control<'a>(value: &'a Value, field: &str) -> Option<(String, &'a str)> {
+/// Returns the field path and the value of the first string that has a control character.
+fn find_control_character<'a>(value: &'a Value, field: &str) -> Option<(String, &'a str)> {
     match value {
         Value::String(text) => text.contains(char::is_control).then(|| (field.to_owned(), text.as_str())),
-        Value::Array(items) => items.iter().find_map(|item| control(item, field)),
+        Value::Array(items) => items.iter().find_map(|item| find_control_character(item, field)),
         Value::Object(fields) => fields.iter().find_map(|(name, value)| {
             let path = if field.is_empty() { name.clone() } else { format!("{field}/{name}") };
-            control(value, &path)
+            find_control_character(value, &path)
         }),
         _ => None,
     }
@@ -89,8 +88,7 @@ fn control<'a>(value: &'a Value, field: &str) -> Option<(String, &'a str)> {
 mod tests {
     use super::*;
 
-    /// A file as leeward writes it.
-    const FILE: &str = r#"
+    const VALID_FILE: &str = r#"
 apiVersion: leeward/v1
 kind: Incident
 id: "minio-a-1122"
@@ -107,9 +105,9 @@ confirmed_backup: "manual-1"
 "#;
 
     #[test]
-    fn refuses_fields_that_no_leeward_wrote() {
-        Incident::parse(FILE).unwrap();
-        Incident::parse(&FILE.replace("clusters/prod", "")).unwrap();
+    fn rejects_values_that_leeward_would_not_write() {
+        Incident::parse(VALID_FILE).unwrap();
+        Incident::parse(&VALID_FILE.replace("clusters/prod", "")).unwrap();
         let refusals = [
             ("2026-11-22T10:00:00Z", "yesterday", "`opened_at` `yesterday` of the incident is not an RFC 3339 time"),
             ("disks gone", r"a\nb", r"`cause/reason` `a\nb` of the incident has a control character"),
@@ -118,8 +116,8 @@ confirmed_backup: "manual-1"
             ("clusters/prod", "../up", "`cluster/root` `../up` of the incident is not a path inside the repository"),
             ("manual-1", "Manual 1", "`confirmed_backup` `Manual 1` is not a name Kubernetes accepts"),
         ];
-        for (was, now, fact) in refusals {
-            assert_eq!(Incident::parse(&FILE.replace(was, now)).unwrap_err().fact, fact);
+        for (valid, invalid, message) in refusals {
+            assert_eq!(Incident::parse(&VALID_FILE.replace(valid, invalid)).unwrap_err().fact, message);
         }
     }
 }
