@@ -11,9 +11,11 @@ use jiff::Timestamp;
 use super::{Answer, SCREEN_END, run as run_command};
 use crate::cli::{Cli, DemoArgs};
 use crate::git::Repository;
+use crate::model::incident::Stage;
 use crate::report::{Report as _, verdict_read};
 use crate::suggestion::{Subcommand, SuggestedCommand, quoted};
 use crate::workflow::files::check_unused;
+use crate::workflow::incidents::{branch_name, incident_id_of};
 
 /// Embeds files from a folder of `overlays/` as pairs of path and content.
 macro_rules! files {
@@ -57,7 +59,7 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<Answer> {
     ));
     screens.push(format!("3. Commit it on a new branch:\n\n{}", demo.run_leeward("propose --storage minio-a")?));
     let branch = demo.proposed_branch()?;
-    let incident = branch.split('/').nth(1).context("the branch names no incident")?;
+    let incident = incident_id_of(&branch).context("the branch names no incident")?;
     screens.push(format!(
         "4. Before merging: what will change in the live cluster? (Its objects are recorded; you would use --context.)\n\n{}",
         demo.run_leeward(&format!("preview --head {branch} --cluster pxc-a/cluster1 --live live-prod-a.yaml"))?
@@ -69,7 +71,7 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<Answer> {
     ));
     let verdicts = "--verdict verdict-a.json --verdict verdict-b.json";
     let resume = demo.run_leeward(&format!("propose --incident {incident} --stage resume {verdicts}"))?;
-    let merge = demo.merge(&format!("leeward/{incident}/resume"))?;
+    let merge = demo.merge(&branch_name(incident, Stage::Resume))?;
     screens.push(format!(
         "6. Turn point-in-time recovery on again, on the new storage:\n\n{resume}{merge}{}\
          Everything is in that folder. `git log -p` shows each change.\n",

@@ -17,12 +17,12 @@ use crate::model::path::RepoPath;
 use crate::workflow::recovery::placed;
 
 /// Returns the name of the branch that proposes a stage of an incident.
-pub fn branch_name(incident_id: &str, stage: Stage) -> String {
+pub(crate) fn branch_name(incident_id: &str, stage: Stage) -> String {
     format!("leeward/{incident_id}/{}", stage.word())
 }
 
 /// Returns the incident id in the name of one of leeward's branches.
-pub(super) fn incident_id_of(branch: &str) -> Option<&str> {
+pub(crate) fn incident_id_of(branch: &str) -> Option<&str> {
     branch.split('/').nth(1)
 }
 

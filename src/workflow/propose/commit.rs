@@ -10,6 +10,7 @@ use crate::git::{Commit, Draft, Outcome, Remote, Repository, Signing};
 use crate::report::ProposalLine;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::forges::{connect, project};
+use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
 
 /// How the commit is going to reach the base.
@@ -30,7 +31,7 @@ pub(super) struct CommittedRecovery {
 }
 
 pub(super) fn proposal_branch(recovery: &Recovery) -> String {
-    format!("leeward/{}/{}", recovery.plan.incident.as_str(), recovery.plan.stage.word())
+    branch_name(recovery.plan.incident.as_str(), recovery.plan.stage)
 }
 
 /// Commits a recovery, unless it is already proposed or merged. Returns `None` if its plan is refused.

@@ -11,7 +11,6 @@
 //! Nothing is written. Kubernetes is read only if a context is given or configured.
 
 mod base;
-mod branches;
 mod changes;
 mod checks;
 mod cleanup;
@@ -62,11 +61,11 @@ use selection::clusters::select_clusters;
 use selection::incident::resolve_incident;
 use selection::target::choose_target;
 
+pub use super::incidents::{Branches, read_branches as branches_of}; // MOVED
 pub use base::fleet::load_fleet;
 pub use base::incidents::placed;
 pub use base::misplaced_overlay::describe_misplaced;
 pub use base::root::read_clusters;
-pub use branches::{Branches, read as branches_of};
 pub use config::{ConfigFile, config_in, config_or_warning, config_text, uncommitted_config};
 pub use direct::DirectOptions;
 pub use evidence::bounds::{Bounds, bounds};

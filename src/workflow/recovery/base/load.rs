@@ -12,7 +12,7 @@ use crate::discovery::{self, CreatedKustomization, Root, Survey, SurveyedTree};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::model::path::RepoPath;
-use crate::workflow::recovery::branches;
+use crate::workflow::incidents::read_branches;
 use crate::workflow::recovery::changes::FileChanges;
 use crate::workflow::recovery::config::load_config;
 use crate::workflow::recovery::parallel::map_in_parallel;
@@ -62,7 +62,7 @@ impl<'a> BaseState<'a> {
             short_name_counts: HashMap::new(),
             has_all_roots: named.is_none(),
             incidents,
-            branches: branches::read(repository, base, request.incident.id.as_deref())?,
+            branches: read_branches(repository, base, request.incident.id.as_deref())?,
             target: request.target.name.clone(),
             findings: findings.into_iter().chain(config_warning).chain(warnings).collect(),
             deployed,

@@ -16,7 +16,6 @@ use std::ops::Range;
 
 use anyhow::Context as _;
 
-use super::branches::Branches;
 use super::changes::FileChanges;
 use super::request::RecoveryRequest;
 use crate::builder::{Builder, Built};
@@ -29,6 +28,7 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
+use crate::workflow::incidents::Branches;
 use broken_roots::BrokenRoot;
 use readers::ReaderIndex;
 

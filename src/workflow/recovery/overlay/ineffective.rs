@@ -15,6 +15,7 @@ use crate::render::overlay::{ActivationMethod, FILES};
 use crate::render::rebase::rebase_patch;
 use crate::render::yaml_edit::{self, Item};
 use crate::verify::missing;
+use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::root::read_clusters;
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
@@ -78,7 +79,7 @@ pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> a
         let changes_overlay = || FILES.iter().any(|name| is_pending(&format!("{folder}/{name}")));
         let changes_root =
             || state.kustomization(&incident.cluster.id().root).is_ok_and(|file| is_pending(file.as_str()));
-        branch == format!("leeward/{}/{}", incident.id, incident.stage.word())
+        branch == branch_name(&incident.id, incident.stage)
             && !proposed.contains(&format!("{folder}/incident.yaml"))
             && state.find_cluster(incident).is_none_or(|cluster| missing(incident, &cluster.backup).is_some())
             && (changes_overlay() || changes_root())

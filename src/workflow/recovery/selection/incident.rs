@@ -16,6 +16,7 @@ use crate::model::target_entry::TargetType;
 use crate::plan::{endpoint_of, incident_id, open_incident};
 use crate::report::ClockReport;
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
+use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::overlay::ineffective::find_proposed_repairs;
 use crate::workflow::recovery::request::{IncidentOptions, RecoveryRequest};
@@ -128,7 +129,7 @@ fn is_same_failure(incident: &Incident, failed: &BTreeSet<&String>) -> bool {
 
 /// Refuses a selection that omits clusters of the existing proposal, because their overlays would be removed from it.
 fn refuse_dropping_clusters(state: &BaseState, id: &IncidentId, selected: &[SelectedCluster]) -> anyhow::Result<()> {
-    let branch = &format!("leeward/{id}/{}", state.request.incident.stage.word());
+    let branch = &branch_name(id.as_str(), state.request.incident.stage);
     let proposed = state.branches.open.iter().filter(|(name, _)| name == branch).map(|(_, incident)| incident);
     let ids: BTreeSet<ClusterId> =
         selected.iter().flat_map(|selected_cluster| ClusterName::matching_ids(&selected_cluster.id)).collect();
