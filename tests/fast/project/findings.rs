@@ -8,9 +8,10 @@ use leeward::diagnose::Cause;
 
 use crate::project::layers::rooms;
 
-/// The source text that precedes a finding id. The first four are the constructors of `Finding`.
-const ID_PREFIXES: [&str; 9] = [
+/// The source text that precedes a finding id. The first five are the constructors of `Finding`.
+const ID_PREFIXES: [&str; 10] = [
     "Finding::of(",
+    "Finding::new(",
     "Finding::refuse(",
     "Finding::warn(",
     "Finding::note(",
@@ -68,7 +69,7 @@ fn the_page_of_findings_lists_each_one_once_and_in_order() {
 #[test]
 fn no_finding_id_is_hidden_from_the_text_search() {
     for (path, text) in rooms().values().flatten() {
-        for (offset, prefix) in ID_PREFIXES[..4].iter().flat_map(|prefix| text.match_indices(prefix)) {
+        for (offset, prefix) in ID_PREFIXES[..5].iter().flat_map(|prefix| text.match_indices(prefix)) {
             let id = text[offset + prefix.len()..].split(',').next().unwrap().trim();
             assert!(id.starts_with('"') || id == "id" || id.ends_with("_ID"), "{}: {prefix}{id}", path.display());
         }

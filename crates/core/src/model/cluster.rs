@@ -14,7 +14,7 @@ use crate::failure::Failure;
 
 /// The identity of a cluster. Namespace and name alone are not unique: sites that share a base repeat them.
 ///
-/// The root stands for the site. [`crate::fleet::Fleet`] decides which API server that is.
+/// The root identifies the site. [`crate::fleet::Fleet`] decides which API server that is.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 pub struct ClusterId {
     /// The root that deploys the cluster.

@@ -1,48 +1,61 @@
-//! Versions of the operator and what each of them knows: the two axes of docs/operator.md 12.22.
-//! Fields of the CRD follow the operator, behaviour of scripts and labels follows `crVersion`.
+//! Operator versions, and the fields and behaviour that differ between them (docs/operator.md 12.22).
+//!
+//! Two versions matter for a cluster. The operator's version decides which fields the CRD has. The cluster's
+//! `spec.crVersion` decides how scripts and labels behave.
 
 use std::fmt;
 
 use serde::Serialize;
 
 use crate::failure::{Failure, refused};
+use crate::suggestion::Hint;
 
-/// The oldest operator leeward renders for.
+/// The oldest supported operator.
 const OLDEST: Version = Version { major: 1, minor: 10, patch: 0 };
-/// The newest operator whose rules were read.
+/// The newest operator whose behaviour this module describes.
 const NEWEST: Version = Version { major: 1, minor: 20, patch: 0 };
 
-/// Fields of storages, schedules and Backups that came after 1.10: the first operator whose CRD has them, and the first
-/// `crVersion` that makes them work (docs/operator.md 1).
-const FIELDS: [(&str, u32, u32); 16] = [
-    ("verifyTLS", 11, 0),
-    ("azure", 12, 0),
-    ("allowParallel", 13, 0),
-    ("containerOptions", 14, 0),
-    ("topologySpreadConstraints", 14, 0),
-    ("activeDeadlineSeconds", 16, 16),
-    ("startingDeadlineSeconds", 17, 0),
-    ("suspendedDeadlineSeconds", 17, 0),
-    ("retention", 18, 0),
-    ("deleteFromStorage", 18, 18),
-    ("runningDeadlineSeconds", 19, 0),
-    ("caBundle", 19, 19),
-    ("prefix", 20, 0),
-    ("forcePathStyle", 20, 0),
-    ("skipBucketExistsCheck", 20, 0),
-    ("checksumAlgorithm", 20, 0),
+/// A field of a storage, schedule or Backup that was added after 1.10 (docs/operator.md 1).
+struct NewerField {
+    name: &'static str,
+    /// The first minor version of the operator whose CRD has the field.
+    operator: u32,
+    /// The first minor `crVersion` with which the field has an effect, or 0 for any.
+    cr: u32,
+}
+
+const NEWER_FIELDS: &[NewerField] = &[
+    NewerField { name: "verifyTLS", operator: 11, cr: 0 },
+    NewerField { name: "azure", operator: 12, cr: 0 },
+    NewerField { name: "allowParallel", operator: 13, cr: 0 },
+    NewerField { name: "containerOptions", operator: 14, cr: 0 },
+    NewerField { name: "topologySpreadConstraints", operator: 14, cr: 0 },
+    NewerField { name: "activeDeadlineSeconds", operator: 16, cr: 16 },
+    NewerField { name: "startingDeadlineSeconds", operator: 17, cr: 0 },
+    NewerField { name: "suspendedDeadlineSeconds", operator: 17, cr: 0 },
+    NewerField { name: "retention", operator: 18, cr: 0 },
+    NewerField { name: "deleteFromStorage", operator: 18, cr: 18 },
+    NewerField { name: "runningDeadlineSeconds", operator: 19, cr: 0 },
+    NewerField { name: "caBundle", operator: 19, cr: 19 },
+    NewerField { name: "prefix", operator: 20, cr: 0 },
+    NewerField { name: "forcePathStyle", operator: 20, cr: 0 },
+    NewerField { name: "skipBucketExistsCheck", operator: 20, cr: 0 },
+    NewerField { name: "checksumAlgorithm", operator: 20, cr: 0 },
 ];
 
-/// What only some versions do (docs/operator.md 12 and 13).
+/// A behaviour that only some versions have (docs/operator.md 12 and 13).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Quirk {
     /// A Backup can be deleted while its storage is down, and its data stays.
+    // RENAME: OrphansDataOnDelete
     LeavesData,
     /// `@every` in a cron makes the operator panic.
     PanicsOnEvery,
     /// A restore deletes the data of all database nodes but one before it looks for its backup.
+    // RENAME: DeletesDataBeforeRestore
     RestoresBlindly,
     /// Schedules of clusters that share a name are mixed up.
+    // RENAME: ConfusesSameNamedClusters
     MixesNamesakes,
     /// With `allowParallel: false`, a Job that failed blocks later backups.
     CountsFailedJobs,
@@ -52,13 +65,15 @@ pub enum Quirk {
     TakesLease,
     /// A gap in the binlogs writes a marker beside the newest backup, which fails on volumes.
     MarksGaps,
-    /// The operator can have backups made inside database pods, which cannot write to volumes.
+    /// The operator can run backups in a sidecar of the database pods, which cannot write to volumes.
     HasSidecar,
-    /// The binlog collector does not ask for its storage at the start, and survives when that is down.
+    /// The binlog collector does not check its storage at startup, so it keeps running when the storage is down.
+    // RENAME: CollectorSkipsStorageCheck
     CollectsBlindly,
-    /// One run of the binlog collector may take `pitr.timeBetweenUploads`; later ones have `timeoutSeconds`.
+    /// `pitr.timeBetweenUploads` is also the time limit of an upload. Later versions use `timeoutSeconds`.
+    // RENAME: UploadIntervalIsTimeout
     HurriesCollector,
-    /// The scripts of backups sign for `us-west-2` if a storage has no region.
+    /// The backup scripts sign requests for `us-west-2` if a storage has no region.
     AssumesRegion,
     /// Backups do not receive the `AWS_SESSION_TOKEN` of the credentials Secret.
     IgnoresSessionToken,
@@ -68,21 +83,16 @@ pub enum Quirk {
     PrunesByLegacyLabels,
 }
 
-/// A version as the operator numbers them.
+/// An operator version or a `crVersion`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 pub struct Version {
     pub major: u32,
-    /// Minor: what rules depend on.
     pub minor: u32,
-    /// Patch release, without new fields.
     pub patch: u32,
 }
 
 impl Version {
     /// Parses `1.19.0`, `1.19`, `v1.19.1` or `1.19.0-rc1`.
-    ///
-    /// # Errors
-    /// Refuses anything else.
     pub fn parse(text: &str) -> Result<Self, Failure> {
         let number = text.strip_prefix('v').unwrap_or(text).split(['-', '+']).next().unwrap_or_default();
         let parts: Option<Vec<u32>> = number.split('.').map(|part| part.parse().ok()).collect();
@@ -100,28 +110,29 @@ impl fmt::Display for Version {
     }
 }
 
-/// How a version came to be used.
+/// The origin of a version number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
+// RENAME: VersionSource
 pub enum Source {
     /// Read from configuration, a flag or the CR.
     Given,
-    /// Taken from the other axis.
+    /// Assumed to equal the other version: the operator's for a `crVersion`, and the reverse.
+    #[serde(rename = "other-axis")]
+    // RENAME: Inferred
     OtherAxis,
-    /// Neither was given: the newest rules.
+    /// Neither version is known, so the newest one is assumed.
     Assumed,
 }
 
-/// The rules for one cluster: both versions, and where each came from.
+/// The two versions that decide how the operator treats a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+// RENAME: VersionRules
 pub struct Rules {
-    /// The operator, and with it the CRD: which fields exist.
     pub operator: Version,
-    /// Where `operator` came from.
     pub operator_from: Source,
-    /// `spec.crVersion`: labels, scripts, `deleteFromStorage`.
+    /// `spec.crVersion`.
     pub cr: Version,
-    /// Where `cr` came from.
     pub cr_from: Source,
 }
 
@@ -131,38 +142,41 @@ impl Rules {
     /// # Errors
     /// Refuses operators older than 1.10 and majors other than 1.
     pub fn new(operator: Option<Version>, cr: Option<Version>) -> Result<Self, Failure> {
-        let (operator, operator_from) = one_of(operator, cr);
-        let (cr, cr_from) = one_of(cr, Some(operator).filter(|_| operator_from != Source::Assumed));
-        let is_known = |version: Version| version >= OLDEST && version.major == OLDEST.major;
-        let known = format!("is not supported: leeward knows {OLDEST} to {NEWEST}");
-        // No flag helps against the version of the cluster itself.
-        if cr_from == Source::Given && !is_known(cr) {
-            let failure = refused(format!("`crVersion` {cr} {known}"));
+        let (operator, operator_from) = resolve_version(operator, cr);
+        let cr_fallback = (operator_from != Source::Assumed).then_some(operator);
+        let (cr, cr_from) = resolve_version(cr, cr_fallback);
+
+        let is_supported = |version: Version| version >= OLDEST && version.major == OLDEST.major;
+        let unsupported = format!("is not supported: leeward knows {OLDEST} to {NEWEST}");
+        // Check `crVersion` first, because `--operator-version` cannot fix it.
+        if cr_from == Source::Given && !is_supported(cr) {
+            let failure = refused(format!("`crVersion` {cr} {unsupported}"));
             let raise = format!("raise `spec.crVersion` to {OLDEST} or newer");
             return Err(if cr < OLDEST { failure.hint(raise) } else { failure });
         }
-        if !is_known(operator) {
-            return Err(refused(format!("operator {operator} {known}")).hint("--operator-version 1.19.0"));
+        if !is_supported(operator) {
+            return Err(
+                refused(format!("operator {operator} {unsupported}")).hint(Hint::flag("--operator-version", "1.19.0"))
+            );
         }
         Ok(Self { operator, operator_from, cr, cr_from })
     }
 
-    /// Returns whether the operator is newer than the newest whose rules were read.
     pub fn is_newer_than_known(&self) -> bool {
         (self.operator.major, self.operator.minor) > (NEWEST.major, NEWEST.minor)
     }
 
-    /// Returns whether the CRD has a field: else it is dropped, or stops everything that is applied with it.
+    /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole apply fail.
+    // RENAME: crd_has_field
     pub fn knows(&self, field: &str) -> bool {
-        since(field).is_none_or(|(operator, _)| self.operator.minor >= operator)
+        find_newer_field(field).is_none_or(|since| self.operator.minor >= since.operator)
     }
 
     /// Returns whether a field has an effect.
     pub fn honours(&self, field: &str) -> bool {
-        self.knows(field) && since(field).is_none_or(|(_, cr)| self.cr.minor >= cr)
+        self.knows(field) && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
     }
 
-    /// Returns whether the cluster's versions do something that others do not.
     pub fn has(&self, quirk: Quirk) -> bool {
         let operator = self.operator.minor;
         let cr = self.cr.minor;
@@ -189,14 +203,12 @@ impl Rules {
     }
 }
 
-/// Returns the first operator and the first `crVersion` of a field that came after 1.10.
-fn since(field: &str) -> Option<(u32, u32)> {
-    FIELDS.iter().find(|(name, ..)| *name == field).map(|(_, operator, cr)| (*operator, *cr))
+fn find_newer_field(name: &str) -> Option<&'static NewerField> {
+    NEWER_FIELDS.iter().find(|field| field.name == name)
 }
 
-/// Returns the version of an axis: its own, else the other's, else the newest.
-fn one_of(own: Option<Version>, other: Option<Version>) -> (Version, Source) {
-    match (own, other) {
+fn resolve_version(given: Option<Version>, fallback: Option<Version>) -> (Version, Source) {
+    match (given, fallback) {
         (Some(version), _) => (version, Source::Given),
         (None, Some(version)) => (version, Source::OtherAxis),
         (None, None) => (NEWEST, Source::Assumed),
@@ -208,15 +220,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_axis_stands_for_both_and_none_for_the_newest() {
-        let v = |text| Some(Version::parse(text).unwrap());
-        let rules = Rules::new(None, v("1.18.0")).unwrap();
+    fn a_missing_version_defaults_to_the_other_one_or_the_newest() {
+        let version = |text| Some(Version::parse(text).unwrap());
+        let rules = Rules::new(None, version("1.18.0")).unwrap();
         assert_eq!((rules.operator.minor, rules.operator_from), (18, Source::OtherAxis));
-        let rules = Rules::new(v("1.19.1"), None).unwrap();
+        let rules = Rules::new(version("1.19.1"), None).unwrap();
         assert_eq!((rules.cr.patch, rules.cr_from), (1, Source::OtherAxis));
         let rules = Rules::new(None, None).unwrap();
         assert_eq!((rules.operator.minor, rules.cr_from), (20, Source::Assumed));
-        assert!(Rules::new(v("1.21.0"), None).unwrap().is_newer_than_known());
+        assert!(Rules::new(version("1.21.0"), None).unwrap().is_newer_than_known());
     }
 
     #[test]
@@ -228,13 +240,13 @@ mod tests {
     }
 
     #[test]
-    fn a_field_needs_its_crd_and_some_need_the_cluster_to_follow() {
-        let v = |text| Some(Version::parse(text).unwrap());
-        let of = |operator, cr| Rules::new(v(operator), v(cr)).unwrap();
-        let ca = |rules: Rules| (rules.knows("caBundle"), rules.honours("caBundle"));
-        assert_eq!(ca(of("1.18.0", "1.18.0")), (false, false));
-        assert_eq!(ca(of("1.20.0", "1.18.0")), (true, false));
-        assert_eq!(ca(of("1.20.0", "1.19.0")), (true, true));
-        assert!(of("1.10.0", "1.10.0").honours("nodeSelector"), "what is not listed is known to all");
+    fn a_field_can_depend_on_both_the_operator_and_the_cr_version() {
+        let version = |text| Some(Version::parse(text).unwrap());
+        let rules_for = |operator, cr| Rules::new(version(operator), version(cr)).unwrap();
+        let ca_support = |rules: Rules| (rules.knows("caBundle"), rules.honours("caBundle"));
+        assert_eq!(ca_support(rules_for("1.18.0", "1.18.0")), (false, false));
+        assert_eq!(ca_support(rules_for("1.20.0", "1.18.0")), (true, false));
+        assert_eq!(ca_support(rules_for("1.20.0", "1.19.0")), (true, true));
+        assert!(rules_for("1.10.0", "1.10.0").honours("nodeSelector"), "all versions support an unlisted field");
     }
 }

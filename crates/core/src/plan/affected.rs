@@ -1,87 +1,106 @@
-//! What a failure covers: every storage entry on the endpoint that failed, in one cluster or across a repository.
+//! Finds the storages of a cluster that an incident affects. By default, these are all storages on the failed endpoint.
 
 use crate::model::backup::{Backup, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
 use crate::model::name::nearest;
-use crate::model::shell::quoted;
+use crate::suggestion::{ArgumentValue, Hint};
 
 use super::request::{Request, Scope, Subject};
-use super::schedule;
+use super::schedule_name;
 
-/// What a failure covers in one cluster.
+/// The storages of one cluster that an incident affects.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Affected {
-    /// The storages, sorted; at least one.
+pub(super) struct AffectedSet {
+    /// The sorted storage names.
     pub storages: Vec<String>,
-    /// Their endpoint.
     pub endpoint: String,
 }
 
-impl Affected {
-    /// Returns whether a storage is among them.
-    pub(super) fn covers(&self, storage: &str) -> bool {
+impl AffectedSet {
+    pub(super) fn contains(&self, storage: &str) -> bool {
         self.storages.iter().any(|name| name == storage)
     }
 }
 
 /// Returns the endpoint of a storage of a cluster.
+// RENAME: storage_endpoint
 pub fn endpoint_of(cluster: &Cluster, storage: &str) -> Option<String> {
     cluster.backup.storages.get(storage).map(Storage::endpoint)
 }
 
-/// Returns what the failure of a storage covers.
-pub(super) fn affected(request: &Request, subject: &Subject) -> Result<Affected, Finding> {
+/// Returns the affected storages. Refuses if they are unused, or if binlogs would stay behind on their endpoint.
+pub(super) fn find_affected(request: &Request, subject: &Subject) -> Result<AffectedSet, Finding> {
     let backup = &subject.bare.backup;
     let storage = &subject.storage;
-    let Some(failed) = backup.storages.get(storage) else {
-        let known: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
-        if known.is_empty() {
-            let fact = "the cluster has no backup storage, so there is nothing to move";
-            return Err(Finding::refuse("storage-missing", fact));
-        }
-        let fact = format!("the cluster has no storage `{storage}`, only `{}`", known.join("`, `"));
-        let nearest = nearest(storage, known).unwrap_or("NAME");
-        return Err(Finding::refuse("storage-missing", fact).hint(format!("--storage {}", quoted(nearest))));
-    };
+    let failed = backup.storages.get(storage).ok_or_else(|| missing_storage_finding(backup, storage))?;
     let endpoint = failed.endpoint();
-    let same_keys = |name: &str| {
+
+    // A rotation only affects the storages that use the same Secret.
+    let shares_keys = |name: &str| {
         request.action != Action::Rotate || backup.storages[name].credentials_secret() == failed.credentials_secret()
     };
-    let on_endpoint = |name: &&String| backup.storages[*name].endpoint() == endpoint && same_keys(name);
+    let is_affected = |name: &&String| backup.storages[*name].endpoint() == endpoint && shares_keys(name);
     let storages: Vec<String> = match request.scope {
         Scope::OnlyStorage => vec![storage.clone()],
-        Scope::Endpoint => backup.storages.keys().filter(on_endpoint).cloned().collect(),
+        Scope::Endpoint => backup.storages.keys().filter(is_affected).cloned().collect(),
     };
     if !storages.iter().any(|name| backup.uses(name)) {
-        let fact = format!("no schedule and no point-in-time recovery uses `{}`", storages.join("`, `"));
-        let used: Vec<&str> = backup.storages.keys().map(String::as_str).filter(|name| backup.uses(name)).collect();
-        let only = if used.is_empty() { String::new() } else { format!(", only `{}`", used.join("`, `")) };
-        let now = moved_to(&storages, backup, &subject.history).unwrap_or("NAME");
-        return Err(Finding::refuse("storage-unused", fact + &only).hint(format!("--storage {}", quoted(now))));
+        return Err(unused_storage_finding(&storages, backup, &subject.history));
     }
-    let pitr_left = backup.pitr_on().filter(|name| !storages.iter().any(|storage| storage == name));
-    match pitr_left.filter(|name| backup.storages.get(*name).is_some_and(|pitr| pitr.endpoint() == endpoint)) {
-        Some(name) => Err(Finding::refuse(
-            "pitr-left-behind",
-            if request.action.is_outage() {
-                format!("point-in-time recovery would stay on `{name}`, on the failed endpoint, and stop every backup")
-            } else {
-                format!("point-in-time recovery would stay on `{name}`, on the same endpoint")
-            },
-        )
-        .hint("leave out --only-storage")),
-        None => Ok(Affected { storages, endpoint }),
-    }
+
+    let affected = AffectedSet { storages, endpoint };
+    refuse_pitr_left_behind(request.action, backup, &affected)?;
+    Ok(affected)
 }
 
-/// Returns the storage to which incidents moved the backups of others.
-fn moved_to<'a>(storages: &[String], backup: &'a Backup, history: &[Incident]) -> Option<&'a str> {
-    let left = history.iter().flat_map(|incident| &incident.schedules);
-    let left: Vec<&str> =
-        left.filter(|moved| storages.contains(&moved.storage_was)).map(|moved| moved.was.as_str()).collect();
-    let mut schedules = backup.schedules.iter();
-    let moved = schedules.find(|one| left.contains(&schedule::original(&one.name, history)))?;
+fn missing_storage_finding(backup: &Backup, storage: &str) -> Finding {
+    let names: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
+    if names.is_empty() {
+        return Finding::refuse("storage-missing", "the cluster has no backup storage, so there is nothing to move");
+    }
+
+    let message = format!("the cluster has no storage `{storage}`, only `{}`", names.join("`, `"));
+    let suggestion = ArgumentValue::known_or(nearest(storage, names), "NAME");
+    Finding::refuse("storage-missing", message).hint(Hint::flag("--storage", suggestion))
+}
+
+fn unused_storage_finding(storages: &[String], backup: &Backup, history: &[Incident]) -> Finding {
+    let used: Vec<&str> = backup.storages.keys().map(String::as_str).filter(|name| backup.uses(name)).collect();
+    let alternatives = if used.is_empty() { String::new() } else { format!(", only `{}`", used.join("`, `")) };
+
+    let message = format!("no schedule and no point-in-time recovery uses `{}`{alternatives}", storages.join("`, `"));
+    let suggestion = ArgumentValue::known_or(find_successor(storages, backup, history), "NAME");
+    Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
+}
+
+fn refuse_pitr_left_behind(action: Action, backup: &Backup, affected: &AffectedSet) -> Result<(), Finding> {
+    let Some(name) = backup.pitr_on() else { return Ok(()) };
+    let is_on_endpoint = backup.storages.get(name).is_some_and(|storage| storage.endpoint() == affected.endpoint);
+    if affected.contains(name) || !is_on_endpoint {
+        return Ok(());
+    }
+
+    let message = if action.is_outage() {
+        format!("point-in-time recovery would stay on `{name}`, on the failed endpoint, and stop every backup")
+    } else {
+        format!("point-in-time recovery would stay on `{name}`, on the same endpoint")
+    };
+    Err(Finding::refuse("pitr-left-behind", message).hint("leave out --only-storage"))
+}
+
+/// Returns the current storage of a schedule that an earlier incident moved away from `storages`.
+fn find_successor<'a>(storages: &[String], backup: &'a Backup, history: &[Incident]) -> Option<&'a str> {
+    let moved_names: Vec<&str> = history
+        .iter()
+        .flat_map(|incident| &incident.schedules)
+        .filter(|moved| storages.contains(&moved.storage_was))
+        .map(|moved| moved.was.as_str())
+        .collect();
+    let moved = backup
+        .schedules
+        .iter()
+        .find(|schedule| moved_names.contains(&schedule_name::original_name(&schedule.name, history)))?;
     Some(&moved.storage)
 }

@@ -1,57 +1,57 @@
-//! Where binlogs go, or wait to go: an earlier incident may have switched point-in-time recovery off and not resumed it yet.
-//! A later incident takes that over, else nothing would ever switch it on again.
+//! Finds the storage for a cluster's binlogs, even while an earlier incident has paused point-in-time recovery (PITR).
+//!
+//! A new incident takes over such a pause. Otherwise, nothing would turn PITR on again.
 
-use super::affected::Affected;
+use super::affected::AffectedSet;
 use super::request::Subject;
 use crate::model::incident::{Action, Incident, Stage};
 
-/// Where binlogs go, or wait to go.
-pub(super) struct Binlogs<'a> {
-    /// The storage.
+/// The storage that receives binlogs, or will receive them when PITR resumes.
+pub(super) struct BinlogDestination<'a> {
     pub storage: &'a str,
-    /// Whether they are collected, and if not, why.
-    state: State,
+    state: CollectorState,
 }
 
-/// Whether binlogs are collected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
-    /// They are.
-    On,
-    /// An earlier incident has not resumed them yet.
-    Waiting,
-    /// An earlier incident switched them off for a buffer, beside which they cannot be (docs/operator.md 12.12).
-    Barred,
+enum CollectorState {
+    Enabled,
+    /// An earlier incident has not reached stage resume yet.
+    AwaitingResume,
+    /// An earlier incident moved backups to volumes, which is unsafe with PITR on (docs/operator.md 12.12).
+    PausedForBuffer,
 }
 
-impl<'a> Binlogs<'a> {
-    /// Returns where the binlogs of a cluster go before this incident; `None` where nobody wants any.
-    pub(super) fn of(subject: &'a Subject) -> Option<Self> {
+impl<'a> BinlogDestination<'a> {
+    /// Returns the destination before this incident, or `None` if the cluster does not use PITR.
+    pub(super) fn find(subject: &'a Subject) -> Option<Self> {
         let pitr = &subject.bare.backup.pitr;
         let storage = pitr.storage.as_deref()?;
-        let waiting = || subject.history.iter().filter(|incident| waits(incident, storage));
-        let state = match waiting().next() {
-            _ if pitr.enabled => State::On,
-            None => return None,
-            Some(_) if waiting().any(|incident| incident.action == Action::Buffer) => State::Barred,
-            Some(_) => State::Waiting,
+        let paused_by: Vec<&Incident> =
+            subject.history.iter().filter(|incident| has_paused_pitr(incident, storage)).collect();
+        let state = if pitr.enabled {
+            CollectorState::Enabled
+        } else if paused_by.is_empty() {
+            return None;
+        } else if paused_by.iter().any(|incident| incident.action == Action::Buffer) {
+            CollectorState::PausedForBuffer
+        } else {
+            CollectorState::AwaitingResume
         };
         Some(Self { storage, state })
     }
 
-    /// Returns whether they are collected now.
-    pub(super) fn is_on(&self) -> bool {
-        self.state == State::On
+    pub(super) fn is_enabled(&self) -> bool {
+        self.state == CollectorState::Enabled
     }
 
-    /// Returns whether a failover takes them along: off a failed place, or out of the wait beside a buffer.
-    pub(super) fn move_with(&self, affected: &Affected) -> bool {
-        affected.covers(self.storage) || self.state == State::Barred
+    /// Returns whether a failover has to move the binlogs: their storage is affected, or a buffer has paused them.
+    pub(super) fn must_move(&self, affected: &AffectedSet) -> bool {
+        affected.contains(self.storage) || self.state == CollectorState::PausedForBuffer
     }
 }
 
-/// Returns whether an incident has binlogs wait for a storage; a buffer leaves them pointing where they went.
-fn waits(incident: &Incident, storage: &str) -> bool {
-    let to = if incident.action == Action::Buffer { &incident.pitr.storage_was } else { &incident.to.binlogs };
-    incident.stage == Stage::Protect && incident.pitr.was_enabled && to == storage
+/// Returns whether the incident paused PITR and left it pointing at `storage`. A buffer keeps the original storage.
+fn has_paused_pitr(incident: &Incident, storage: &str) -> bool {
+    let destination = if incident.action == Action::Buffer { &incident.pitr.storage_was } else { &incident.to.binlogs };
+    incident.stage == Stage::Protect && incident.pitr.was_enabled && destination == storage
 }

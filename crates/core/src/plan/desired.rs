@@ -1,28 +1,34 @@
-//! The state a stage wants: the backup block after it, what `incident.yaml` says of it, and the changes between. Made by
-//! `protect` or `resume`; every guard reads it.
+//! The state that a cluster should have after a stage. The stages compute it, and the guards check it.
 
 use serde_json::Value;
 
-use super::affected::Affected;
+use super::affected::AffectedSet;
 use super::changes::Change;
 use crate::model::backup::Backup;
 use crate::model::finding::Finding;
-use crate::model::incident::Incident;
+use crate::model::incident::{Incident, MovedSchedule, To};
 
-/// What a stage wants of one cluster.
 #[derive(Debug, Clone)]
-pub(super) struct Desired {
-    /// What the failure covers.
-    pub affected: Affected,
-    /// The block after the stage.
+pub(super) struct DesiredState {
+    pub affected: AffectedSet,
+    /// The backup spec after the stage.
     pub backup: Backup,
-    /// What `incident.yaml` says.
+    /// The content of `incident.yaml` after the stage.
     pub incident: Incident,
-    /// The changes against the cluster without the overlay.
+    /// The changes relative to the cluster without the overlay.
     pub changes: Vec<Change>,
 }
 
-/// Reads a block that was made here.
-pub(super) fn read(block: &Value) -> Result<Backup, Finding> {
+/// A backup spec that is being edited, with the details that `incident.yaml` records about the edits.
+#[derive(Debug, Clone)]
+pub(super) struct BackupDraft {
+    /// The raw `spec.backup`.
+    pub block: Value,
+    pub to: To,
+    pub moved: Vec<MovedSchedule>,
+}
+
+/// Parses an edited `spec.backup`, and turns an error into a refusal.
+pub(super) fn parse_spec(block: &Value) -> Result<Backup, Finding> {
     Backup::read(block).map_err(|failure| Finding::refuse("backup-block", failure.fact))
 }

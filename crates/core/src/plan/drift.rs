@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::incident::{again, next_id};
+use super::hints::again;
+use super::incident_id::next_id;
 use crate::model::backup::{Backup, Schedule};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::model::shell::quoted;
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// Returns a schedule that the incident moved, and that writes to the old storage again.
 ///
@@ -25,14 +26,14 @@ pub fn check_added_schedules(incident: &Incident, backup: &Backup, history: &[In
     let is_added =
         |schedule: &&Schedule| !is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history);
     let warn = |schedule: &Schedule| {
-        let fact = format!(
+        let message = format!(
             "schedule `{}` of `{}` still writes to `{}`, which incident `{}` left",
             schedule.name,
             incident.cluster.shown(),
             schedule.storage,
             incident.id
         );
-        Finding::warn("schedule-left-behind", fact).hint(suggest_move(incident, schedule, history))
+        Finding::warn("schedule-left-behind", message).hint(suggest_move(incident, schedule, history))
     };
 
     backup.schedules.iter().filter(is_added).map(warn).collect()
@@ -65,22 +66,20 @@ fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incide
 }
 
 /// Returns the command that moves an added schedule to where the others are.
-fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> String {
+fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> SuggestedCommand {
     let mut latest = incident;
     while let Some(later) = history.iter().find(|later| later.has_moved() && later.moved_on_from(latest)) {
         latest = later;
     }
     if latest.id == incident.id && incident.stage == Stage::Protect {
-        return again(incident).to_string();
+        return again(incident);
     }
 
     let taken: BTreeSet<&str> = history.iter().map(|other| other.id.as_str()).collect();
-    format!(
-        "leeward propose --incident {} --cluster {} --storage {} --to {}{}",
-        quoted(&next_id(&incident.id, &taken)),
-        quoted(&incident.cluster.shown()),
-        quoted(&schedule.storage),
-        quoted(&latest.to.target),
-        if incident.action == Action::Move { " --action move" } else { "" }
-    )
+    SuggestedCommand::leeward(Subcommand::Propose)
+        .flag("--incident", next_id(&incident.id, &taken))
+        .flag("--cluster", incident.cluster.shown())
+        .flag("--storage", &schedule.storage)
+        .flag("--to", &latest.to.target)
+        .optional_flag("--action", (incident.action == Action::Move).then_some("move"))
 }

@@ -1,5 +1,6 @@
-//! What a plan starts from: what is asked for, for every cluster of the set, and each cluster with all that is known of it.
-//! Filled in by commands from flags, Git and, where it was asked, the cluster. Must never hold what a plan decides.
+//! The input of planning: the user's request, and the facts about each cluster.
+//!
+//! The recovery workflow collects them from the options, Git and, if available, the API server.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,149 +15,152 @@ use crate::model::name::IncidentId;
 use crate::model::target::Target;
 use crate::model::version::Rules;
 
-/// What is asked for, for every cluster of the set.
+/// The settings that apply to all clusters of a plan.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: StageRequest
 pub struct Request {
-    /// What to do.
     pub action: Action,
-    /// Which stage of it.
     pub stage: Stage,
-    /// The incident.
     pub incident: IncidentId,
     /// When the incident was opened, RFC 3339.
     pub opened_at: String,
-    /// Why.
     pub cause: Cause,
-    /// How far the failure reaches.
     pub scope: Scope,
-    /// How many backups each moved schedule keeps; as before unless set.
+    /// Overrides the number of backups that each moved schedule keeps.
     pub retention: Option<u32>,
-    /// The Backup object that succeeded on the target.
+    /// A Backup that succeeded on the target, according to the user.
     pub confirmed_backup: Option<String>,
-    /// The Secret that replaces the one of the place, for a rotation to a new name.
+    /// The new Secret, for a rotation that does not update the existing one in place.
     pub new_secret: Option<String>,
-    /// The day on which the key of the new or changed storages ends.
+    /// The expiry date of the new access key.
     pub key_expires: Option<Date>,
 }
 
-/// How far a failure reaches.
+/// The storages that count as affected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: StorageScope
 pub enum Scope {
     /// Every storage on the same endpoint.
     Endpoint,
-    /// The named storage alone.
+    /// Only the selected storage.
     OnlyStorage,
 }
 
-/// One cluster of the set with what is known of it.
+/// A cluster to plan for, with all facts that planning needs.
 #[derive(Debug, Clone)]
+// RENAME: PlanSubject
 pub struct Subject {
     /// The cluster without this incident's overlay.
+    // RENAME: without_overlay
     pub bare: Cluster,
-    /// The cluster as the base has it, with this incident's overlay where there is one.
+    /// The cluster in the base revision, including this incident's overlay if it is merged.
     pub current: Cluster,
     /// The storage that failed.
     pub storage: String,
-    /// Where its backups go; `None` for a rotation.
+    /// `None` for a rotation.
     pub target: Option<Target>,
-    /// The targets of `leeward.yaml`.
+    /// The names of all targets in `leeward.yaml`, for suggestions.
+    // RENAME: target_names
     pub targets: Vec<String>,
-    /// The `leeward.yaml` of the work tree, if it has the target and the base does not.
+    /// The path of the work tree's `leeward.yaml`, if it defines the target and the base revision does not.
+    // RENAME: local_config_path
     pub own_config: Option<String>,
-    /// The versions' rules.
     pub rules: Rules,
-    /// The objects that deploy the root.
+    /// The Flux or Argo CD objects that deploy the root.
     pub owners: Vec<Owner>,
     /// The names of the Secrets that the root's build produces in the cluster's namespace.
     pub secrets: BTreeSet<String>,
-    /// The names of Secrets that the build produces only under a changed name, as (before, built).
+    /// The Secrets that the build renames, as (original name, built name).
     pub renamed_secrets: Vec<(String, String)>,
     /// The Secrets that the build produces in another namespace, as (name, namespace).
     pub foreign_secrets: Vec<(String, String)>,
     /// Whether another namespace of the root has a cluster of this name.
+    // RENAME: has_name_clash
     pub has_namesake: bool,
-    /// Whether the place for binlogs was declared empty.
+    /// Whether the user declared that the new binlog location is empty.
+    // RENAME: is_binlog_location_empty
     pub has_empty_binlog_place: bool,
-    /// This incident as the base has it.
+    /// This incident, if a stage of it is already merged.
     pub incident_in_base: Option<Incident>,
     /// Other incidents of this cluster in the base.
     pub history: Vec<Incident>,
-    /// Those among them that end with this one, since it builds on them, for stage `cleanup`.
+    /// For stage `cleanup`: the earlier incidents that this one builds on. They end with it.
+    // RENAME: underlying_incidents
     pub below: Vec<Incident>,
-    /// What is known of a backup at the new place, for stage `resume`.
+    /// For stages `resume` and `failback`: the evidence that the destination works.
     pub proof: Proof,
-    /// The storages that other open incidents left.
+    /// The storages that failed in other open incidents.
+    // RENAME: failed_storages
     pub left: Vec<LeftStorage>,
-    /// How many Backup objects name each storage, for stage `cleanup`; `None` if nobody looked.
+    /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
+    // RENAME: backup_counts
     pub held: Option<BTreeMap<String, usize>>,
-    /// The reason why `held` is missing although an API server was selected.
+    /// The reason why `backup_counts` is missing although an API server was selected.
     pub backups_unknown: Option<Failure>,
-    /// The Backups on storages that failed which are being deleted, for stage `failback`.
+    /// For stage `failback`: the Backups on the failed storages that are being deleted.
+    // RENAME: terminating_backups
     pub ending: Vec<String>,
 }
 
-/// A storage that an open incident left because it failed.
+/// A storage that failed in an incident that is still open.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: PriorStorageFailure
 pub struct LeftStorage {
-    /// Its endpoint, `host:port`.
+    /// The canonical `host:port`.
     pub endpoint: String,
-    /// Its bucket; `None` where Git no longer says it, which can be any.
+    /// `None` if the bucket is no longer in Git. It then matches any bucket.
     pub bucket: Option<String>,
-    /// The incident.
+    /// The id of the incident.
     pub incident: String,
-    /// Whether it works again.
+    // RENAME: recovery
     pub returned: Returned,
 }
 
-/// What is known of a storage since an incident left it.
+/// The evidence that a failed storage works again.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: StorageRecovery
 pub enum Returned {
-    /// Nothing.
     Unproven,
-    /// A person names a Backup that succeeded there.
+    /// The user says that this Backup succeeded there.
     Claimed(String),
-    /// A verdict or the cluster shows such a Backup.
+    /// A saved verdict or the API server shows that this Backup succeeded there.
     Seen(String),
 }
 
 impl LeftStorage {
-    /// Returns whether an entry writes to it, whatever its name.
+    /// Returns whether `storage` has the same endpoint and bucket, regardless of its name.
+    // RENAME: matches
     pub fn is_at(&self, storage: &Storage) -> bool {
         let is_bucket = self.bucket.is_none() || self.bucket.as_deref() == storage.bucket();
         storage.endpoint() == self.endpoint && is_bucket
     }
 }
 
-/// What is known of a backup at the new place.
+/// The evidence that a backup succeeded on the storage that a stage switches to.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: BackupProof
 pub enum Proof {
-    /// What a person says, if anybody does.
+    /// Nothing was checked. The user may still name a Backup with `--confirmed-backup`.
+    // RENAME: Unchecked
     Word,
-    /// A saved verdict says that one succeeded.
+    /// A verdict that `leeward verify` saved shows a successful Backup.
     Verdict {
-        /// The Backup.
         backup: String,
-        /// The storage that it is on.
         storage: String,
-        /// When that was seen, RFC 3339.
+        /// The time of the verdict, in RFC 3339.
         at: String,
     },
-    /// The cluster showed one that succeeded.
-    Seen {
-        /// The Backup.
-        backup: String,
-        /// The storage that it is on.
-        storage: String,
-    },
-    /// Somebody looked, and nothing proves the place.
+    /// The API server shows a successful Backup.
+    Seen { backup: String, storage: String },
+    /// The check found no suitable Backup.
     Refuted {
-        /// Why.
+        // RENAME: message
         fact: String,
     },
 }
 
 impl Proof {
-    /// Returns the Backup that proves the place.
+    /// Returns the name of the successful Backup.
     pub fn backup(&self) -> Option<&str> {
         match self {
             Self::Verdict { backup, .. } | Self::Seen { backup, .. } => Some(backup),

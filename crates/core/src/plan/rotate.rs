@@ -1,38 +1,46 @@
-//! Keys change, the place stays. The same Secret name: an annotation rolls the binlog collector, which alone keeps old
-//! keys (docs/operator.md 8). A new name: every entry of the place that named the old one; PITR is off until `resume`.
+//! Edits a backup spec for new access keys. The storage locations stay the same.
+//!
+//! If the Secret is updated in place, only the binlog collector has to restart, because backups read the Secret when they
+//! start (docs/operator.md 8). With a new Secret, point-in-time recovery (PITR) is paused until stage `resume`.
 
 use serde_json::{Value, json};
 
-use super::affected::Affected;
-use super::binlogs::Binlogs;
-use super::draft::Draft;
+use super::affected::AffectedSet;
+use super::binlogs::BinlogDestination;
+use super::desired::BackupDraft;
 use super::request::{Request, Subject};
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::incident::{REVISION_ANNOTATION, To};
 
-/// Returns the draft with the rotation.
-pub(super) fn rotate(
+pub(super) fn rotate_keys(
     request: &Request,
     subject: &Subject,
-    affected: &Affected,
-    draft: Draft,
-) -> Result<Draft, Finding> {
+    affected: &AffectedSet,
+    draft: BackupDraft,
+) -> Result<BackupDraft, Finding> {
     let failed = &subject.bare.backup.storages[&subject.storage];
-    let Some(old) = failed.credentials_secret() else {
-        let fact = format!("storage `{}` has no Secret: its keys come from the node's role", failed.name);
-        return Err(Finding::refuse("secret-absent", fact));
+    let Some(old_secret) = failed.credentials_secret() else {
+        let message = format!("storage `{}` has no Secret: its keys come from the node's role", failed.name);
+        return Err(Finding::refuse("secret-absent", message));
     };
     let to = To { storages: affected.storages.clone(), ..draft.to };
     match request.new_secret.as_deref() {
-        Some(new) if new != old => Ok(new_name(subject, affected, new, Draft { to, ..draft })),
-        _ => Ok(same_name(request, subject, affected, Draft { to, ..draft })),
+        Some(new_secret) if new_secret != old_secret => {
+            Ok(switch_secret(subject, affected, new_secret, BackupDraft { to, ..draft }))
+        }
+        _ => Ok(restart_collector(request, subject, affected, BackupDraft { to, ..draft })),
     }
 }
 
-/// Annotates the storage of PITR, where PITR is on and covered.
-fn same_name(request: &Request, subject: &Subject, affected: &Affected, mut draft: Draft) -> Draft {
-    if let Some(storage) = subject.bare.backup.pitr_on().filter(|name| affected.covers(name)) {
+/// Restarts the binlog collector, if it is affected, by changing an annotation on its storage.
+fn restart_collector(
+    request: &Request,
+    subject: &Subject,
+    affected: &AffectedSet,
+    mut draft: BackupDraft,
+) -> BackupDraft {
+    if let Some(storage) = subject.bare.backup.pitr_on().filter(|name| affected.contains(name)) {
         let entry = &mut draft.block["storages"][storage];
         if !entry.get("annotations").is_some_and(Value::is_object) {
             entry["annotations"] = json!({});
@@ -42,14 +50,16 @@ fn same_name(request: &Request, subject: &Subject, affected: &Affected, mut draf
     draft
 }
 
-/// Points every covered entry at the new Secret and turns PITR off where it is covered.
-fn new_name(subject: &Subject, affected: &Affected, new: &str, mut draft: Draft) -> Draft {
+/// Points the affected storages at the new Secret, and pauses PITR if it uses one of them.
+fn switch_secret(subject: &Subject, affected: &AffectedSet, new_secret: &str, mut draft: BackupDraft) -> BackupDraft {
     let kind = |name: &str| subject.bare.backup.storages.get(name).map(Storage::kind).unwrap_or_default();
     for name in &affected.storages {
-        draft.block["storages"][name][kind(name)]["credentialsSecret"] = json!(new);
+        draft.block["storages"][name][kind(name)]["credentialsSecret"] = json!(new_secret);
     }
-    new.clone_into(&mut draft.to.target);
-    if let Some(binlogs) = Binlogs::of(subject).filter(|binlogs| affected.covers(binlogs.storage)) {
+    new_secret.clone_into(&mut draft.to.target);
+    if let Some(binlogs) = BinlogDestination::find(subject)
+        && affected.contains(binlogs.storage)
+    {
         binlogs.storage.clone_into(&mut draft.to.binlogs);
         draft.block["pitr"]["enabled"] = Value::Bool(false);
     }

@@ -101,6 +101,6 @@ fn read_target_from_overlay(
         state.merged_overlay(&resolved.id, &cluster.id).filter(|merged| merged.incident.to.target == target)?;
     let patch = state.files.read(merged.folder.join("backup-patch.yaml").ok()?.as_str()).ok()?;
     let patch = yaml::documents(std::str::from_utf8(&patch).ok()?).ok()?.pop()?;
-    kept_target(&patch, &merged.incident, (&cluster.id, has_name_clash))
+    kept_target(&patch, &merged.incident, &cluster.id, has_name_clash)
         .filter(|_| !cluster.backup.storages.contains_key(target))
 }

@@ -18,7 +18,7 @@ const NO_ANCHOR: usize = 0;
 
 /// A sequence or mapping whose end has not been reached yet.
 #[derive(Debug)]
-struct OpenCollection {
+struct UnfinishedNode {
     anchor: usize,
     size: usize,
 }
@@ -27,7 +27,7 @@ struct OpenCollection {
 #[derive(Debug, Default)]
 struct ExpansionCounter {
     /// The enclosing collections, outermost first.
-    open: Vec<OpenCollection>,
+    open: Vec<UnfinishedNode>,
     /// The expanded size of each complete anchored node, by anchor id.
     anchor_sizes: HashMap<usize, usize>,
     expansion: usize,
@@ -39,10 +39,10 @@ impl ExpansionCounter {
         match event {
             Event::Scalar(value, _, anchor, _) => self.finish_node(*anchor, 1 + value.len()),
             Event::SequenceStart(anchor, _) | Event::MappingStart(anchor, _) => {
-                self.open.push(OpenCollection { anchor: *anchor, size: 1 });
+                self.open.push(UnfinishedNode { anchor: *anchor, size: 1 });
             }
             Event::SequenceEnd | Event::MappingEnd => {
-                if let Some(OpenCollection { anchor, size }) = self.open.pop() {
+                if let Some(UnfinishedNode { anchor, size }) = self.open.pop() {
                     self.finish_node(anchor, size);
                 }
             }

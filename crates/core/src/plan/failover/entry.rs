@@ -1,19 +1,21 @@
-//! The storage entries of a target in one cluster: their names, their places, and what is copied from the failed entry.
-//! A prefix always goes into `bucket`, since PITR ignores `s3.prefix` (docs/operator.md 12.1).
+//! Builds the entries of `spec.backup.storages` that a cluster needs for a target.
+//!
+//! Only pod settings are copied from the failed storage. Prefixes are always written into `bucket`, because the binlog
+//! collector ignores `s3.prefix` (docs/operator.md 12.1).
 
 use serde_json::{Map, Value, json};
 
-use super::super::request::Subject;
-use super::super::schedule::shorten_name;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::location::endpoint_in;
 use crate::model::name::{is_dns_label, nearest};
-use crate::model::shell::quoted;
 use crate::model::target::{FilesystemTarget, S3Target, Target};
+use crate::plan::request::Subject;
+use crate::plan::schedule_name::shorten_name;
+use crate::suggestion::{Arguments, Hint, placeholder};
 
-/// The fields of a storage entry that are about pods, not about places (docs/operator.md 1).
+/// The fields of a storage that configure backup pods instead of the location (docs/operator.md 1).
 pub(crate) const POD_FIELDS: [&str; 13] = [
     "nodeSelector",
     "affinity",
@@ -30,33 +32,31 @@ pub(crate) const POD_FIELDS: [&str; 13] = [
     "containerOptions",
 ];
 
-/// The part of names and places that is for binlogs.
-const BINLOGS: &str = "binlogs";
+/// The subfolder for binlogs, which is also the suffix of their storage's name.
+const BINLOG_FOLDER: &str = "binlogs";
 
-/// A target as one cluster sees it.
-pub(super) enum Place<'a> {
-    /// An S3 place: the target, and the `bucket/prefix` of this cluster.
+/// A target, resolved for one cluster.
+pub(super) enum ClusterTarget<'a> {
+    /// An S3 target and the cluster's own `bucket/prefix` in it.
     S3(&'a S3Target, String),
-    /// Volumes.
     Filesystem(&'a FilesystemTarget),
     /// A storage that the cluster lists already.
     Listed(&'a Storage),
 }
 
-impl<'a> Place<'a> {
-    /// Binds a target to a cluster.
+impl<'a> ClusterTarget<'a> {
     pub(super) fn new(subject: &'a Subject, target: &'a Target) -> Result<Self, Finding> {
         match target {
             Target::S3(target) => Ok(Self::S3(target, cluster_path(target, &subject.bare.id, subject.has_namesake))),
             Target::Filesystem(target) => Ok(Self::Filesystem(target)),
             Target::Listed(name) => match subject.bare.backup.storages.get(name) {
                 Some(storage) => Ok(Self::Listed(storage)),
-                None => Err(missing(subject, name)),
+                None => Err(missing_target_finding(subject, name)),
             },
         }
     }
 
-    /// Returns the endpoint; `None` for volumes that are yet to be made.
+    /// Returns the canonical endpoint, or `None` for a new buffer.
     pub(super) fn endpoint(&self) -> Option<String> {
         match self {
             Self::S3(target, _) => Some(endpoint_in(target.endpoint.url(), target.region.as_deref())),
@@ -65,8 +65,8 @@ impl<'a> Place<'a> {
         }
     }
 
-    /// Returns whether schedules can get entries of their own.
-    pub(super) fn can_split(&self) -> bool {
+    /// Returns whether each schedule can get its own storage in a subfolder.
+    pub(super) fn supports_subfolders(&self) -> bool {
         match self {
             Self::S3(..) => true,
             Self::Filesystem(_) => false,
@@ -74,45 +74,39 @@ impl<'a> Place<'a> {
         }
     }
 
-    /// Returns the listed storage's name.
-    pub(super) fn listed(&self) -> Option<&str> {
-        match self {
-            Self::Listed(storage) => Some(&storage.name),
-            _ => None,
+    pub(super) fn is_listed(&self) -> bool {
+        matches!(self, Self::Listed(_))
+    }
+
+    /// Returns a separate storage for the schedule `dedicated_to`, or else the storage that all schedules share.
+    pub(super) fn schedule_storage(&self, dedicated_to: Option<&str>, failed: &Storage) -> Result<Storage, Finding> {
+        if let Some(schedule) = dedicated_to {
+            return self.subfolder_storage(&schedule_folder(schedule), failed);
         }
-    }
 
-    /// Returns the entry for a schedule: one of its own where `own` names it, else the one all share.
-    pub(super) fn entry(&self, own: Option<&str>, failed: &Storage) -> Result<Storage, Finding> {
-        match own {
-            Some(part) => self.part(&label(part), failed),
-            None => match self {
-                Self::S3(target, path) => {
-                    checked(Storage { name: target.name.clone(), value: s3_value(target, path, failed) })
-                }
-                Self::Filesystem(target) => {
-                    Ok(Storage { name: target.name.clone(), value: volume_value(target, failed) })
-                }
-                Self::Listed(storage) => Ok((*storage).clone()),
-            },
-        }
-    }
-
-    /// Returns the entry for binlogs.
-    pub(super) fn binlogs(&self, failed: &Storage) -> Result<Storage, Finding> {
-        self.part(BINLOGS, failed)
-    }
-
-    /// Returns an entry with a prefix of its own.
-    fn part(&self, part: &str, failed: &Storage) -> Result<Storage, Finding> {
         match self {
             Self::S3(target, path) => {
-                let value = s3_value(target, &format!("{path}/{part}"), failed);
-                checked(Storage { name: entry_name(&target.name, part), value })
+                check_storage_name(Storage { name: target.name.clone(), value: s3_value(target, path, failed) })
             }
-            Self::Listed(storage) if storage.kind() == "s3" => {
-                checked(Storage { name: entry_name(&storage.name, part), value: below(storage, part) })
+            Self::Filesystem(target) => Ok(Storage { name: target.name.clone(), value: volume_value(target, failed) }),
+            Self::Listed(storage) => Ok((*storage).clone()),
+        }
+    }
+
+    pub(super) fn binlog_storage(&self, failed: &Storage) -> Result<Storage, Finding> {
+        self.subfolder_storage(BINLOG_FOLDER, failed)
+    }
+
+    fn subfolder_storage(&self, subfolder: &str, failed: &Storage) -> Result<Storage, Finding> {
+        match self {
+            Self::S3(target, path) => {
+                let value = s3_value(target, &format!("{path}/{subfolder}"), failed);
+                check_storage_name(Storage { name: entry_name(&target.name, subfolder), value })
             }
+            Self::Listed(storage) if storage.kind() == "s3" => check_storage_name(Storage {
+                name: entry_name(&storage.name, subfolder),
+                value: subfolder_value(storage, subfolder),
+            }),
             _ => Err(Finding::refuse(
                 "pitr-filesystem",
                 "the target cannot hold binlogs: point-in-time recovery needs S3",
@@ -121,61 +115,65 @@ impl<'a> Place<'a> {
     }
 }
 
-/// Returns `TARGET-PART`. The part is shortened if that makes the name fit into a DNS label.
-fn entry_name(target: &str, part: &str) -> String {
+/// Returns `TARGET-SUBFOLDER`. The subfolder is shortened if that makes the name fit into a DNS label.
+fn entry_name(target: &str, subfolder: &str) -> String {
     const DNS_LABEL_MAX: usize = 63;
 
-    let name = format!("{target}-{}", shorten_name(part, DNS_LABEL_MAX.saturating_sub(target.len() + 1)));
-    if name.len() <= DNS_LABEL_MAX { name } else { format!("{target}-{part}") }
+    let name = format!("{target}-{}", shorten_name(subfolder, DNS_LABEL_MAX.saturating_sub(target.len() + 1)));
+    if name.len() <= DNS_LABEL_MAX { name } else { format!("{target}-{subfolder}") }
 }
 
-/// Refuses a target that the base does not have. Says where it is, or which one was most likely meant.
-fn missing(subject: &Subject, name: &str) -> Finding {
+/// Refuses a target that the base revision does not define. The hint points to a local definition or a similar name.
+fn missing_target_finding(subject: &Subject, name: &str) -> Finding {
     if let Some(config) = &subject.own_config {
-        let fact =
+        let message =
             format!("target `{name}` is in your leeward.yaml, but not in the base: it is not committed or not pushed");
-        return Finding::refuse("target-missing", fact).hint(format!("--config {}", quoted(config)));
+        return Finding::refuse("target-missing", message).hint(Hint::flag("--config", config));
     }
-    let fact = format!("there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster");
+    let message = format!("there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster");
     let storages = &subject.bare.backup.storages;
     let failed = storages.get(&subject.storage).map(Storage::endpoint);
-    let works = storages.iter().filter(|(_, storage)| Some(storage.endpoint()) != failed).map(|(name, _)| name);
-    let hint = match nearest(name, subject.targets.iter().chain(works).map(String::as_str)) {
-        Some(nearest) => format!("--to {}", quoted(nearest)),
-        None => "--endpoint URL --bucket NAME --credentials-secret NAME".to_owned(),
+    let other_storages =
+        storages.iter().filter(|(_, storage)| Some(storage.endpoint()) != failed).map(|(name, _)| name);
+    let hint = match nearest(name, subject.targets.iter().chain(other_storages).map(String::as_str)) {
+        Some(similar) => Arguments::new().flag("--to", similar),
+        None => Arguments::new()
+            .flag("--endpoint", placeholder("URL"))
+            .flag("--bucket", placeholder("NAME"))
+            .flag("--credentials-secret", placeholder("NAME")),
     };
-    Finding::refuse("target-missing", fact).hint(hint)
+    Finding::refuse("target-missing", message).hint(hint)
 }
 
-/// Returns `bucket/prefix/root/cluster`, with the namespace before the cluster where its root has the name in several:
-/// unique in the repository by construction.
-fn cluster_path(target: &S3Target, cluster: &ClusterId, has_namesake: bool) -> String {
-    joined(&[&target.bucket, &target.prefix, &cluster_part(cluster, has_namesake)])
+/// Returns `bucket/prefix/` followed by the [`cluster_folder`].
+fn cluster_path(target: &S3Target, cluster: &ClusterId, has_name_clash: bool) -> String {
+    join_path(&[&target.bucket, &target.prefix, &cluster_folder(cluster, has_name_clash)])
 }
 
-/// Returns the part of a place that is the cluster's own.
-pub(super) fn cluster_part(cluster: &ClusterId, has_namesake: bool) -> String {
-    let namespace = cluster.namespace.as_deref().filter(|_| has_namesake).unwrap_or_default();
-    joined(&[&key_part(cluster.root.as_str()), namespace, &cluster.name])
+/// Returns `root/[namespace/]name`, which is unique in the repository. The namespace is only added if the root has
+/// several clusters with this name.
+pub(super) fn cluster_folder(cluster: &ClusterId, has_name_clash: bool) -> String {
+    let namespace = if has_name_clash { cluster.namespace.as_deref().unwrap_or_default() } else { "" };
+    join_path(&[&sanitize_path(cluster.root.as_str()), namespace, &cluster.name])
 }
 
-/// Returns the parts that are not empty as a path.
-fn joined(parts: &[&str]) -> String {
+/// Joins the non-empty parts with slashes.
+fn join_path(parts: &[&str]) -> String {
     parts.iter().filter(|part| !part.is_empty()).copied().collect::<Vec<_>>().join("/")
 }
 
-/// Returns a path as part of an object key: what scripts may trip over is replaced, and told apart by a checksum.
-fn key_part(path: &str) -> String {
-    let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '/');
-    if path.chars().all(plain) {
+/// Replaces characters that could break the operator's scripts. A checksum keeps different paths distinct.
+fn sanitize_path(path: &str) -> String {
+    let is_safe = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_' | '/');
+    if path.chars().all(is_safe) {
         return path.to_owned();
     }
-    let replaced: String = path.chars().map(|c| if plain(c) { c } else { '-' }).collect();
+    let replaced: String = path.chars().map(|c| if is_safe(c) { c } else { '-' }).collect();
     format!("{replaced}-{:08x}", crc32fast::hash(path.as_bytes()))
 }
 
-/// Returns a schedule's name as part of a DNS label; that of the binlogs' entry is theirs alone.
-fn label(name: &str) -> String {
+/// Converts a schedule name to the characters of a DNS label, and avoids the folder that is reserved for binlogs.
+fn schedule_folder(name: &str) -> String {
     let lower = name.to_ascii_lowercase();
     let label = lower
         .chars()
@@ -183,11 +181,11 @@ fn label(name: &str) -> String {
         .collect::<String>()
         .trim_matches('-')
         .to_owned();
-    if label == BINLOGS { format!("{BINLOGS}-backups") } else { label }
+    if label == BINLOG_FOLDER { format!("{BINLOG_FOLDER}-backups") } else { label }
 }
 
 /// Refuses an entry whose name the operator cannot put into labels (docs/operator.md 12.31).
-fn checked(storage: Storage) -> Result<Storage, Finding> {
+fn check_storage_name(storage: Storage) -> Result<Storage, Finding> {
     if is_dns_label(&storage.name) {
         return Ok(storage);
     }
@@ -195,14 +193,13 @@ fn checked(storage: Storage) -> Result<Storage, Finding> {
         .hint("give the target a shorter name"))
 }
 
-/// Returns the value of an S3 entry.
 fn s3_value(target: &S3Target, path: &str, failed: &Storage) -> Value {
     let mut value = target.entry(path);
     copy_pod_fields(failed, &mut value);
     value
 }
 
-/// Returns the value of an entry whose volumes the operator makes, one a backup (docs/operator.md 3).
+/// Returns a filesystem storage, for which the operator creates one volume per backup (docs/operator.md 3).
 fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
     let mut claim = Map::new();
     if let Some(class) = &target.storage_class {
@@ -215,13 +212,13 @@ fn volume_value(target: &FilesystemTarget, failed: &Storage) -> Value {
     value
 }
 
-/// Returns a listed entry with a part of its own below its place.
-fn below(storage: &Storage, part: &str) -> Value {
+/// Returns a copy of an existing S3 storage that writes to a subfolder of its location.
+fn subfolder_value(storage: &Storage, subfolder: &str) -> Value {
     let mut value = storage.value.clone();
     let (bucket, prefix) = storage.bucket_and_prefix();
     if let Some(s3) = value.get_mut("s3").and_then(Value::as_object_mut) {
         s3.remove("prefix");
-        s3.insert("bucket".to_owned(), json!(joined(&[&bucket, &prefix, part])));
+        s3.insert("bucket".to_owned(), json!(join_path(&[&bucket, &prefix, subfolder])));
         // A bucket in the path of the URL would win over this one.
         if let (Some(url), _) = storage.url_and_bucket() {
             s3.insert("endpointUrl".to_owned(), json!(url));
@@ -233,11 +230,13 @@ fn below(storage: &Storage, part: &str) -> Value {
     value
 }
 
-/// Copies what is about pods; annotations of leeward stay where they are.
+/// Copies the [`POD_FIELDS`], except for leeward's own annotations.
 fn copy_pod_fields(failed: &Storage, value: &mut Value) {
     for field in POD_FIELDS {
         let mut copied = failed.value.get(field).cloned().unwrap_or(Value::Null);
-        if let (true, Some(annotations)) = (field == "annotations", copied.as_object_mut()) {
+        if field == "annotations"
+            && let Some(annotations) = copied.as_object_mut()
+        {
             annotations.retain(|key, _| !key.starts_with("leeward/"));
         }
         let is_empty = copied.is_null() || copied.as_object().is_some_and(Map::is_empty);

@@ -1,81 +1,82 @@
-//! Guards on the running cluster: what Git says of it, and what only the cluster could tell.
+//! Guards for conditions in the running cluster that can block backups, as far as Git shows them.
 
-use super::Context;
+use super::GuardContext;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::model::shell::quoted;
 use crate::model::version::Quirk;
+use crate::suggestion::quoted;
 
-/// Returns what is known, and what is not, of the running cluster.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
-    let bare = &context.subject.bare;
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    let cluster = &context.subject.bare;
     let failed = context.desired.affected.storages.join("`, `");
     let mut findings = Vec::new();
-    if bare.is_paused {
+    if cluster.is_paused {
         findings.push(
             Finding::warn("cluster-paused", "the cluster is paused (`spec.pause`), so no backup runs")
                 .hint("pause: false"),
         );
     }
     let rules = context.subject.rules;
-    if !bare.backup.allows_parallel() && rules.knows("allowParallel") && context.request.action.is_outage() {
-        // These operators also wait for Jobs that failed, until somebody deletes them.
+    if !cluster.backup.allows_parallel() && rules.knows("allowParallel") && context.request.action.is_outage() {
+        // Some operator versions also wait for failed Jobs until they are deleted.
         let counts_failed = rules.has(Quirk::CountsFailedJobs);
-        let which = if counts_failed { "unfinished or failed" } else { "unfinished" };
-        let fact = format!("an {which} Backup on `{failed}` blocks all later ones (`allowParallel: false`)");
-        findings.push(Finding::warn("backup-lease", fact).hint(lease_hint(bare, counts_failed)));
+        let blocking_state = if counts_failed { "unfinished or failed" } else { "unfinished" };
+        let message =
+            format!("an {blocking_state} Backup on `{failed}` blocks all later ones (`allowParallel: false`)");
+        findings.push(Finding::warn("backup-lease", message).hint(lease_hint(cluster, counts_failed)));
     }
     if context.request.action == Action::Rotate && context.request.stage == Stage::Protect {
-        findings.extend(secret_content(context));
+        findings.extend(check_rotated_secrets(context));
     }
-    // That feature gate keeps backups off volumes (docs/operator.md 3).
+    // See docs/operator.md 3 for this feature gate.
     let has_gate = context.request.action == Action::Buffer && rules.has(Quirk::HasSidecar);
-    let gate = if has_gate {
+    let gate_caveat = if has_gate {
         ". Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on"
     } else {
         ""
     };
-    let fact = format!(
-        "not checked without access to the cluster: unfinished Backups on `{failed}`, restores, and whether the cluster is paused{gate}"
+    let message = format!(
+        "not checked without access to the cluster: unfinished Backups on `{failed}`, restores, and whether the cluster is paused{gate_caveat}"
     );
-    findings.push(Finding::note("not-checked", fact));
+    findings.push(Finding::note("not-checked", message));
     findings
 }
 
-/// The commands that show the Backups and end the Job of one, never the Backup (docs/operator.md 12.7, 12.9).
-fn lease_hint(bare: &Cluster, counts_failed: bool) -> String {
-    let namespace = quoted(bare.id.namespace.as_deref().unwrap_or("NAMESPACE"));
+/// Returns a shell line that lists the Backups and stops the Job of one. Deleting the Backup itself would be unsafe
+/// (docs/operator.md 12.7, 12.9).
+fn lease_hint(cluster: &Cluster, counts_failed: bool) -> String {
+    let namespace = quoted(cluster.id.namespace.as_deref().unwrap_or("NAMESPACE"));
     let delete = if counts_failed { format!("; kubectl -n {namespace} delete job xb-BACKUP") } else { String::new() };
     format!(
         "kubectl -n {namespace} get pxc-backup; kubectl -n {namespace} patch job xb-BACKUP --type merge -p '{{\"spec\":{{\"activeDeadlineSeconds\":1}}}}'{delete}"
     )
 }
 
-/// Says that Git moves a name, not the keys: which Secrets have to stay is what the base names with and without this
-/// incident, since Backups of both name them.
-fn secret_content(context: &Context) -> Vec<Finding> {
+/// Tells the user which Secrets to update or keep, since a commit only changes the reference to a Secret.
+fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     let subject = context.subject;
-    let named = |cluster: &Cluster| {
+    let secret_name = |cluster: &Cluster| {
         let storage = cluster.backup.storages.get(&subject.storage)?;
         storage.credentials_secret().map(str::to_owned)
     };
-    let mut old: Vec<String> = [&subject.current, &subject.bare].into_iter().filter_map(named).collect();
-    old.dedup();
-    let bare = named(&subject.bare).unwrap_or_default();
-    match context.request.new_secret.as_deref().filter(|name| *name != bare) {
-        Some(new) => {
-            let fact = |old: &String| {
-                format!("keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new}`)")
-            };
-            let leaving = old.iter().filter(|old| *old != new);
-            leaving.map(|old| Finding::warn("old-secret", fact(old))).collect()
-        }
-        None => vec![Finding::warn(
-            "secret-content",
-            format!(
-                "put the new keys into Secret `{bare}` before you merge this, and keep the old keys valid until then"
-            ),
-        )],
+    let original = secret_name(&subject.bare).unwrap_or_default();
+    let Some(new) = context.request.new_secret.as_deref().filter(|name| *name != original) else {
+        let message = format!(
+            "put the new keys into Secret `{original}` before you merge this, and keep the old keys valid until then"
+        );
+        return vec![Finding::warn("secret-content", message)];
+    };
+
+    // Existing Backups can refer to the original Secret, or to one that this incident set earlier.
+    let mut old_secrets: Vec<String> = [&subject.current, &subject.bare].into_iter().filter_map(secret_name).collect();
+    old_secrets.dedup();
+
+    let mut findings = Vec::new();
+    for old in old_secrets.iter().filter(|old| *old != new) {
+        let message =
+            format!("keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `{new}`)");
+        findings.push(Finding::warn("old-secret", message));
     }
+    findings
 }

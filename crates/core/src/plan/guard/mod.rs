@@ -1,52 +1,78 @@
-//! Guards: what could go wrong with a plan, each with an id, a level, the fact and what mends it.
-//! A guard reads the plan and never changes it. What only a cluster could tell is said to be unchecked.
+//! Guards are the safety checks on a plan. Each one returns findings and never changes the plan.
+//!
+//! Most guards check a single cluster. The `shared_*` modules check for conflicts between clusters. A condition that
+//! only the API server could confirm is reported as not checked.
 
 mod cluster;
+mod merged_incident;
+pub(super) mod missing_location;
 mod operator;
 mod pitr;
-mod place;
 mod repository;
-pub(super) mod schedule;
-mod standing;
-pub(super) mod volume;
+mod schedule;
+mod shared_backup_name;
+mod shared_location;
+mod shared_quota;
+pub(super) mod shared_root;
+mod storage;
+mod volume;
 
-use super::desired::Desired;
+use super::ClusterPlan;
+use super::desired::DesiredState;
 use super::request::{Request, Subject};
 use crate::model::backup::Storage;
+use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
+use crate::model::target::Target;
 
-/// What a guard looks at.
-pub(super) struct Context<'a> {
-    /// What was asked for.
+/// The input and the result of planning one cluster.
+pub(super) struct GuardContext<'a> {
     pub request: &'a Request,
-    /// The cluster.
     pub subject: &'a Subject,
-    /// What the stage wants.
-    pub desired: &'a Desired,
+    pub desired: &'a DesiredState,
 }
 
-impl Context<'_> {
-    /// Returns the entries that backups or binlogs of this incident go to.
-    fn new_homes(&self) -> impl Iterator<Item = &Storage> {
+impl GuardContext<'_> {
+    /// Returns the storages that this incident sends backups or binlogs to.
+    fn target_storages(&self) -> impl Iterator<Item = &Storage> {
         let to = &self.desired.incident.to;
         let names = to.storages.iter().chain([&to.binlogs]);
         names.filter_map(|name| self.desired.backup.storages.get(name))
     }
 
-    /// Returns whether the plan adds an entry of this name.
+    /// Returns whether the plan adds this storage.
     fn is_new(&self, storage: &str) -> bool {
         !self.subject.bare.backup.storages.contains_key(storage)
     }
 }
 
-/// Returns what every guard saw.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
+/// A finding from a check across clusters.
+pub(super) struct PlanFinding {
+    /// The index of the plan that the finding belongs to.
+    pub plan_index: usize,
+    pub finding: Finding,
+}
+
+/// Checks the planned clusters against each other and the repository's `others`. `targets` has one item per plan.
+pub(super) fn check_conflicts(
+    plans: &[ClusterPlan],
+    targets: &[Option<Target>],
+    others: &[Cluster],
+) -> Vec<PlanFinding> {
+    let mut findings = shared_location::check(plans, others);
+    findings.extend(shared_backup_name::check(plans, others));
+    findings.extend(shared_quota::check(plans, targets));
+    findings
+}
+
+/// Runs the guards for a single cluster.
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let guards = [
-        place::check,
+        storage::check,
         volume::check,
         schedule::check,
         pitr::check,
-        standing::check,
+        merged_incident::check,
         repository::check,
         operator::check,
         cluster::check,

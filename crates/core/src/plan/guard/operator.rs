@@ -1,121 +1,135 @@
-//! Guards on versions: by whose rules the plan was made, and what is broken in an operator, or in its pair with the cluster's
-//! `crVersion`, that matters for this plan (docs/operator.md 13).
+//! Guards for known bugs in operator versions and in their combinations with a `crVersion` (docs/operator.md 13).
+//!
+//! This module also reports when the plan had to assume a version.
 
-use super::Context;
-use super::schedule::name_part;
-use super::volume::quota;
+use super::GuardContext;
+use super::schedule::backup_name_prefix;
+use super::volume::target_quota;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, Source, Version};
+use crate::suggestion::{Hint, placeholder};
 
-/// How grave a fault is for a plan; `None` if it does not matter.
-type Matters = fn(&Context) -> Option<Level>;
-
-/// What is broken, and what helps. The names in braces are filled in.
-const FAULTS: &[(Matters, &str, &str)] = &[
-    (
-        restore_loses_nodes,
-        "do not restore while `{storage}` is down: operator {operator} stops the database and deletes the data of all nodes but one before it looks for the backup",
-        "",
-    ),
-    (
-        mixes_namesakes,
-        "operator {operator} confuses clusters of one name: if it also runs the `{cluster}` of another namespace, schedules disappear",
-        "one operator for each namespace",
-    ),
-    (
-        prunes_nothing,
-        "operator {operator} deletes no old backups of a cluster with crVersion {cr}",
-        "crVersion: 1.16.0",
-    ),
-    (
-        fills_buffer,
-        "the buffer has no `quota`, and operator {operator} deletes no old backups of a cluster with crVersion {cr}",
-        "set `quota` of the target in leeward.yaml",
-    ),
-    (
-        lacks_init_script,
-        "operator {operator} cannot start the binlog collector of a cluster with crVersion {cr} again",
-        "initContainer.image: percona/percona-xtradb-cluster-operator:1.15.1",
-    ),
-    (lacks_programs, "no backup runs with crVersion {cr} and a `backup.image` of 1.15 or newer", "crVersion: 1.15.0"),
-    (
-        verifies_always,
-        "the binlog collector of {older} ignores `verifyTLS: false` of `{binlogs}`",
-        "choose a target with a certificate that the cluster trusts",
-    ),
-    (
-        names_too_long,
-        "operator {operator} makes the names of backups on `{home}` too long, so none starts",
-        "upgrade the operator to 1.16.1, or give the target a shorter name",
-    ),
-];
-
-/// Returns what the versions mean for the plan.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
-    let faults = FAULTS.iter().filter_map(|(matters, fact, hint)| {
-        let finding = Finding::of("operator-fault", matters(context)?, filled(context, fact));
-        Some(if hint.is_empty() { finding } else { finding.hint(*hint) })
-    });
-    versions(context).into_iter().chain(faults).collect()
+struct KnownBug {
+    /// Returns the severity for a plan, or `None` if the bug does not affect it.
+    severity: fn(&GuardContext) -> Option<Level>,
+    /// A template for [`fill_template`].
+    message: &'static str,
+    hint: Option<&'static str>,
 }
 
-/// Returns a fact about this cluster.
-fn filled(context: &Context, fact: &str) -> String {
+const KNOWN_BUGS: &[KnownBug] = &[
+    KnownBug {
+        severity: restore_loses_nodes,
+        message: "do not restore while `{storage}` is down: operator {operator} stops the database and deletes the data of all nodes but one before it looks for the backup",
+        hint: None,
+    },
+    KnownBug {
+        severity: confuses_cluster_names,
+        message: "operator {operator} confuses clusters of one name: if it also runs the `{cluster}` of another namespace, schedules disappear",
+        hint: Some("one operator for each namespace"),
+    },
+    KnownBug {
+        severity: prunes_nothing,
+        message: "operator {operator} deletes no old backups of a cluster with crVersion {cr}",
+        hint: Some("crVersion: 1.16.0"),
+    },
+    KnownBug {
+        severity: fills_buffer,
+        message: "the buffer has no `quota`, and operator {operator} deletes no old backups of a cluster with crVersion {cr}",
+        hint: Some("set `quota` of the target in leeward.yaml"),
+    },
+    KnownBug {
+        severity: lacks_init_script,
+        message: "operator {operator} cannot start the binlog collector of a cluster with crVersion {cr} again",
+        hint: Some("initContainer.image: percona/percona-xtradb-cluster-operator:1.15.1"),
+    },
+    KnownBug {
+        severity: lacks_programs,
+        message: "no backup runs with crVersion {cr} and a `backup.image` of 1.15 or newer",
+        hint: Some("crVersion: 1.15.0"),
+    },
+    KnownBug {
+        severity: ignores_verify_tls,
+        message: "the binlog collector of {older} ignores `verifyTLS: false` of `{binlogs}`",
+        hint: Some("choose a target with a certificate that the cluster trusts"),
+    },
+    KnownBug {
+        severity: names_too_long,
+        message: "operator {operator} makes the names of backups on `{overlong}` too long, so none starts",
+        hint: Some("upgrade the operator to 1.16.1, or give the target a shorter name"),
+    },
+];
+
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    let mut findings = Vec::from_iter(check_assumed_versions(context));
+    for bug in KNOWN_BUGS {
+        if let Some(level) = (bug.severity)(context) {
+            let message = fill_template(context, bug.message);
+            findings.push(Finding::of("operator-fault", level, message).optional_hint(bug.hint));
+        }
+    }
+    findings
+}
+
+/// Replaces the names in braces by the values for this cluster.
+fn fill_template(context: &GuardContext, template: &str) -> String {
     let rules = context.subject.rules;
     let subject = context.subject;
-    let home = long_home(context).map(|home| home.name.as_str()).unwrap_or_default();
-    fact.replace("{operator}", &rules.operator.to_string())
+    let overlong = find_overlong_storage(context).map(|storage| storage.name.as_str()).unwrap_or_default();
+    template
+        .replace("{operator}", &rules.operator.to_string())
         .replace("{cr}", &rules.cr.to_string())
         .replace("{older}", &rules.operator.min(rules.cr).to_string())
         .replace("{storage}", &subject.storage)
         .replace("{cluster}", &subject.bare.id.name)
         .replace("{binlogs}", &context.desired.incident.to.binlogs)
-        .replace("{home}", home)
+        .replace("{overlong}", overlong)
 }
 
-/// Nobody should restore from a storage that is down.
-fn restore_loses_nodes(context: &Context) -> Option<Level> {
+/// Up to 1.13, a restore deletes data before it finds out that the storage is down.
+fn restore_loses_nodes(context: &GuardContext) -> Option<Level> {
     let is_down = context.request.action != Action::Move && context.request.stage == Stage::Protect;
     (context.subject.rules.has(Quirk::RestoresBlindly) && is_down).then_some(Level::Warn)
 }
 
-/// Schedules are kept by the name of the cluster alone.
-fn mixes_namesakes(context: &Context) -> Option<Level> {
+/// Up to 1.13, the operator tracks schedules by cluster name and ignores the namespace.
+fn confuses_cluster_names(context: &GuardContext) -> Option<Level> {
     (context.subject.rules.has(Quirk::MixesNamesakes) && context.subject.has_namesake).then_some(Level::Warn)
 }
 
-/// The labels of Backups changed with crVersion 1.16.
-fn prunes_nothing(context: &Context) -> Option<Level> {
-    let moves = context.request.stage == Stage::Protect && !context.desired.incident.schedules.is_empty();
-    (moves && !context.subject.rules.prunes() && fills_buffer(context).is_none()).then_some(Level::Warn)
+/// From 1.16 on, retention looks for labels that the Backups of an older `crVersion` do not have.
+fn prunes_nothing(context: &GuardContext) -> Option<Level> {
+    let moves_schedules = context.request.stage == Stage::Protect && !context.desired.incident.schedules.is_empty();
+    (moves_schedules && !context.subject.rules.prunes() && fills_buffer(context).is_none()).then_some(Level::Warn)
 }
 
-/// Volumes that nothing deletes fill the storage behind them.
-fn fills_buffer(context: &Context) -> Option<Level> {
-    let is_endless = context.request.action == Action::Buffer && quota(context.subject.target.as_ref()).is_none();
-    (is_endless && !context.subject.rules.prunes()).then_some(Level::Refuse)
+/// Without retention or a quota, a buffer keeps creating volumes until their backing storage is full.
+fn fills_buffer(context: &GuardContext) -> Option<Level> {
+    let has_no_quota =
+        context.request.action == Action::Buffer && target_quota(context.subject.target.as_ref()).is_none();
+    (has_no_quota && !context.subject.rules.prunes()).then_some(Level::Refuse)
 }
 
-/// From 1.18 on, the collector starts with a script that images of the operator have from 1.15 on.
-fn lacks_init_script(context: &Context) -> Option<Level> {
+/// From 1.18 on, the binlog collector starts with a script that init images before 1.15 do not have.
+fn lacks_init_script(context: &GuardContext) -> Option<Level> {
     let rules = context.subject.rules;
-    let bare = &context.subject.bare;
-    let image = bare.init_image.as_deref().and_then(release_of);
+    let cluster = &context.subject.bare;
+    let image = cluster.init_image.as_deref().and_then(operator_release);
     let is_broken = rules.operator.minor >= 18 && image.unwrap_or(rules.cr).minor <= 14;
     let level = if context.request.stage == Stage::Resume { Level::Refuse } else { Level::Warn };
     (is_broken && context.desired.incident.pitr.was_enabled).then_some(level)
 }
 
-/// Images of backups lost the programs that clusters up to crVersion 1.14 look for there.
-fn lacks_programs(context: &Context) -> Option<Level> {
-    let image = context.desired.backup.value["image"].as_str().and_then(release_of)?;
+/// Backup images from 1.15 on lack programs that clusters up to crVersion 1.14 need.
+fn lacks_programs(context: &GuardContext) -> Option<Level> {
+    let image = context.desired.backup.value["image"].as_str().and_then(operator_release)?;
     (context.subject.rules.cr.minor <= 14 && image.minor >= 15).then_some(Level::Warn)
 }
 
-/// Up to 1.12, only backups can do without a certificate that is trusted.
-fn verifies_always(context: &Context) -> Option<Level> {
+/// Up to 1.12, the binlog collector always verifies certificates.
+fn ignores_verify_tls(context: &GuardContext) -> Option<Level> {
     let rules = context.subject.rules;
     let incident = &context.desired.incident;
     let storage = context.desired.backup.storages.get(&incident.to.binlogs)?;
@@ -124,43 +138,56 @@ fn verifies_always(context: &Context) -> Option<Level> {
     is_ignored.then_some(level)
 }
 
-/// 1.16.0 alone puts the storage's name into that of a backup twice, once in full.
-fn names_too_long(context: &Context) -> Option<Level> {
-    long_home(context)?;
+/// Only 1.16.0 puts the storage name into a backup's name twice, once without truncating it.
+fn names_too_long(context: &GuardContext) -> Option<Level> {
+    find_overlong_storage(context)?;
     let is_known = context.subject.rules.operator_from == Source::Given;
     Some(if is_known { Level::Refuse } else { Level::Warn })
 }
 
-/// Returns a new storage on which 1.16.0 starts no scheduled backup: 63 characters fit, 27 are always taken.
-fn long_home<'a>(context: &'a Context) -> Option<&'a Storage> {
-    let cluster = name_part(&context.subject.bare.id.name).len();
-    let is_long = |home: &&Storage| 27 + cluster + name_part(&home.name).len() + home.name.len() > 63;
-    let has_schedule = |home: &&Storage| context.desired.backup.schedules_on(&home.name).next().is_some();
-    let is_it = context.subject.rules.operator == Version { major: 1, minor: 16, patch: 0 };
-    context.new_homes().filter(|_| is_it).filter(has_schedule).find(is_long)
+/// Returns a target storage whose name is too long for operator 1.16.0 to start scheduled backups on it.
+fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
+    const MAX_NAME_LENGTH: usize = 63;
+    // The part of a backup's name that comes from neither the cluster nor the storage.
+    const FIXED_LENGTH: usize = 27;
+    const BROKEN_VERSION: Version = Version { major: 1, minor: 16, patch: 0 };
+
+    if context.subject.rules.operator != BROKEN_VERSION {
+        return None;
+    }
+
+    let cluster_length = backup_name_prefix(&context.subject.bare.id.name).len();
+    context.target_storages().find(|storage| {
+        let has_schedule = context.desired.backup.schedules_on(&storage.name).next().is_some();
+        let length = FIXED_LENGTH + cluster_length + backup_name_prefix(&storage.name).len() + storage.name.len();
+        has_schedule && length > MAX_NAME_LENGTH
+    })
 }
 
-/// Returns the operator's release that an image belongs to: `…-operator:1.15.0-pxc8.0-backup`; others have other numbers.
-fn release_of(image: &str) -> Option<Version> {
+/// Returns the operator release in an image tag such as `1.15.0-pxc8.0-backup`. Tags such as `8.0.35` have none.
+fn operator_release(image: &str) -> Option<Version> {
     let (_, tag) = image.rsplit_once(':')?;
     Version::parse(tag).ok().filter(|version| version.major == 1)
 }
 
-/// Says by which versions' rules the plan was made, where that was not given.
-fn versions(context: &Context) -> Option<Finding> {
+/// Reports an operator version or `crVersion` that was assumed, or that is newer than leeward knows.
+fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
     let rules = context.subject.rules;
     if rules.is_newer_than_known() {
-        let fact = format!("operator {} is newer than leeward knows: the rules of 1.20 were used", rules.operator);
-        return Some(Finding::warn("version-newer", fact));
+        let message = format!("operator {} is newer than leeward knows: the rules of 1.20 were used", rules.operator);
+        return Some(Finding::warn("version-newer", message));
     }
     match (rules.operator_from, rules.cr_from) {
         (Source::Assumed, _) => {
-            let fact = format!("the operator's version is not known: the rules of {} were used", rules.operator);
-            Some(Finding::warn("version-assumed", fact).hint("--operator-version VERSION"))
+            let message = format!("the operator's version is not known: the rules of {} were used", rules.operator);
+            Some(
+                Finding::warn("version-assumed", message)
+                    .hint(Hint::flag("--operator-version", placeholder("VERSION"))),
+            )
         }
         (Source::OtherAxis, _) => {
             let field = if context.subject.bare.cr_version.is_some() { "crVersion" } else { "apiVersion" };
-            let fact = format!("assuming operator {}, because of `{field}`", rules.operator);
+            let message = format!("assuming operator {}, because of `{field}`", rules.operator);
             let (level, risk) = match rules.cr.minor {
                 ..=14 => {
                     (Level::Warn, ": a newer one may delete no old backups and not start the binlog collector again")
@@ -168,12 +195,12 @@ fn versions(context: &Context) -> Option<Finding> {
                 15 => (Level::Warn, ": a newer one may delete no old backups"),
                 _ => (Level::Note, ""),
             };
-            let finding = Finding::of("version-assumed", level, fact + risk);
-            Some(finding.hint(format!("--operator-version {}", rules.operator)))
+            let finding = Finding::of("version-assumed", level, message + risk);
+            Some(finding.hint(Hint::flag("--operator-version", rules.operator)))
         }
         (_, Source::OtherAxis) => {
-            let fact = format!("`crVersion` is not set: assuming {}, the operator's version", rules.cr);
-            Some(Finding::note("version-assumed", fact))
+            let message = format!("`crVersion` is not set: assuming {}, the operator's version", rules.cr);
+            Some(Finding::note("version-assumed", message))
         }
         _ => None,
     }

@@ -1,129 +1,136 @@
-//! Guards on point-in-time recovery: what stops every backup, and what leaves a hole (docs/operator.md 9, 12).
+//! Guards for point-in-time recovery (PITR).
+//!
+//! A binlog collector that cannot reach its storage stops every backup, and a paused one leaves a gap in the binlogs
+//! (docs/operator.md 9, 12).
 
 use serde_json::Value;
 
-use super::super::request::Proof;
-use super::Context;
+use super::GuardContext;
 use crate::model::backup::{Backup, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
-use crate::model::shell::quoted;
 use crate::model::version::Quirk;
+use crate::plan::hints::test_backup_command;
+use crate::plan::request::Proof;
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 
-/// The operator's own default of `pitr.timeoutSeconds` (docs/operator.md 1), which an upload of all binlogs fits in.
-const TIMEOUT_SECONDS: f64 = 3600.0;
-/// The default of `pitr.timeBetweenUploads`, which is also the time limit of the collectors of 1.14 to 1.16.
-const SPAN_DEFAULT: f64 = 60.0;
-/// What they should have.
-const SPAN_SECONDS: f64 = 300.0;
+/// The default of `pitr.timeoutSeconds` (docs/operator.md 1), which is long enough to upload all binlogs.
+const DEFAULT_TIMEOUT_SECONDS: f64 = 3600.0;
+/// The default of `pitr.timeBetweenUploads` in seconds. From 1.14 to 1.16, it is also the collector's time limit.
+const DEFAULT_UPLOAD_INTERVAL: f64 = 60.0;
+const RECOMMENDED_UPLOAD_INTERVAL: f64 = 300.0;
 
-/// Returns what is wrong with point-in-time recovery.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = in_base(context).into_iter().collect();
-    findings.extend(filesystem(context));
-    findings.extend(beside_filesystem(context));
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = check_ignored_prefix(context).into_iter().collect();
+    findings.extend(check_binlogs_on_volumes(context));
+    findings.extend(check_schedule_on_volumes(context));
     match context.request.stage {
-        Stage::Protect => findings.extend(at_protect(context)),
-        Stage::Resume => findings.extend(at_resume(context)),
+        Stage::Protect => findings.extend(check_protect(context)),
+        Stage::Resume => findings.extend(check_resume(context)),
         Stage::Failback | Stage::Cleanup => {}
     }
     findings
 }
 
-/// Warns about a base whose binlogs lie elsewhere than written.
-fn in_base(context: &Context) -> Option<Finding> {
+/// Warns if the original binlog storage has an `s3.prefix`, which the collector ignores.
+fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
     let backup = &context.subject.bare.backup;
     let storage = backup.storages.get(backup.pitr_on()?)?;
     let prefix = storage.text("prefix")?;
-    let fact = format!(
+    let message = format!(
         "point-in-time recovery ignores `prefix: {prefix}` of `{}`, so its binlogs are at the top of the bucket",
         storage.name
     );
-    Some(Finding::warn("pitr-prefix-ignored", fact).hint("bucket: BUCKET/PREFIX"))
+    Some(Finding::warn("pitr-prefix-ignored", message).hint("bucket: BUCKET/PREFIX"))
 }
 
 /// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md 0).
-fn filesystem(context: &Context) -> Option<Finding> {
+fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let storage = backup.pitr_on().and_then(|name| backup.storages.get(name))?;
     (storage.kind() == "filesystem").then(|| {
-        let fact = format!("point-in-time recovery would use `{}`, a filesystem: then no backup runs", storage.name);
-        Finding::refuse("pitr-filesystem", fact).hint("pitr.enabled: false")
+        let message = format!("point-in-time recovery would use `{}`, a filesystem: then no backup runs", storage.name);
+        Finding::refuse("pitr-filesystem", message).hint("pitr.enabled: false")
     })
 }
 
-/// Refuses a schedule on volumes beside point-in-time recovery, and warns of one that the base has already: a gap there
-/// fails every reconcile of 1.19 and newer (docs/operator.md 12.12).
-fn beside_filesystem(context: &Context) -> Option<Finding> {
+/// Refuses a schedule on volumes while PITR is on, or warns if the cluster already had one. From 1.19 on, a binlog gap
+/// then fails every reconciliation (docs/operator.md 12.12).
+fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
     if !context.subject.rules.has(Quirk::MarksGaps) {
         return None;
     }
-    let now = schedule_on_volumes(&context.desired.backup)?;
-    let was = schedule_on_volumes(&context.subject.bare.backup).is_some();
-    let fact = format!(
-        "schedule `{now}` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail"
+    let schedule = schedule_on_volumes(&context.desired.backup)?;
+    let is_preexisting = schedule_on_volumes(&context.subject.bare.backup).is_some();
+    let message = format!(
+        "schedule `{schedule}` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail"
     );
     let (level, hint) =
-        if was { (Level::Warn, "storageName: STORAGE") } else { (Level::Refuse, "choose a target on S3") };
-    Some(Finding::of("filesystem-beside-pitr", level, fact).hint(hint))
+        if is_preexisting { (Level::Warn, "storageName: STORAGE") } else { (Level::Refuse, "choose a target on S3") };
+    Some(Finding::of("filesystem-beside-pitr", level, message).hint(hint))
 }
 
-/// Returns a schedule on volumes where point-in-time recovery is on.
+/// Returns the name of a schedule that writes to volumes, if PITR is on.
 fn schedule_on_volumes(backup: &Backup) -> Option<&str> {
     backup.pitr_on()?;
     let is_volume = |name: &str| backup.storages.get(name).is_some_and(|storage| storage.kind() == "filesystem");
     backup.schedules.iter().find(|schedule| is_volume(&schedule.storage)).map(|schedule| schedule.name.as_str())
 }
 
-/// Says what `protect` means for point-in-time recovery.
-fn at_protect(context: &Context) -> Vec<Finding> {
+fn check_protect(context: &GuardContext) -> Vec<Finding> {
     let desired = context.desired;
-    let is_off = desired.incident.pitr.was_enabled && !desired.backup.pitr.enabled;
-    let mut findings: Vec<Finding> = if is_off {
-        vec![gap(context)]
+    let is_paused = desired.incident.pitr.was_enabled && !desired.backup.pitr.enabled;
+    let mut findings: Vec<Finding> = if is_paused {
+        vec![gap_finding(context)]
     } else {
-        resources(context, Level::Warn).into_iter().chain(stays(context)).collect()
+        check_resources(context, Level::Warn).into_iter().chain(check_unmoved_binlogs(context)).collect()
     };
-    findings.extend(binlog_place(context, Level::Note));
-    findings.extend(without_keys(context, Level::Warn));
+    findings.extend(check_location_is_empty(context, Level::Note));
+    findings.extend(check_credentials(context, Level::Warn));
     findings
 }
 
-/// Says from when to when there is no point-in-time recovery, and how nodes keep their binlogs until then.
-fn gap(context: &Context) -> Finding {
+/// Reports how long PITR is paused. Warns if the nodes purge their binlogs sooner than by default.
+fn gap_finding(context: &GuardContext) -> Finding {
     let until = match context.request.action {
         Action::Buffer => "until the backups are on S3 again",
         _ => "until stage resume",
     };
     let cluster = &context.subject.bare;
-    let fact = format!("no point-in-time recovery from the outage {until}");
+    let message = format!("no point-in-time recovery from the outage {until}");
     if cluster.binlog_expiry.seconds.is_none() {
-        return Finding::note("pitr-gap", fact);
+        return Finding::note("pitr-gap", message);
     }
     let Some(days) = cluster.binlog_expiry.short_days() else {
-        let fact = format!("{fact}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)");
-        return Finding::note("pitr-gap", fact);
+        let message =
+            format!("{message}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)");
+        return Finding::note("pitr-gap", message);
     };
-    let after = match days {
+    let expiry = match days {
         0 => "less than a day".to_owned(),
         1 => "a day".to_owned(),
         days => format!("{days} days"),
     };
-    let keep = if cluster.is_mysql_57 {
+    let statement = if cluster.is_mysql_57 {
         "SET GLOBAL expire_logs_days = 30"
     } else {
         "SET PERSIST binlog_expire_logs_seconds = 2592000"
     };
-    Finding::warn("pitr-gap", format!("{fact}: the nodes purge binlogs after {after}. Keep them longer, on each node"))
-        .hint(keep)
+    Finding::warn(
+        "pitr-gap",
+        format!("{message}: the nodes purge binlogs after {expiry}. Keep them longer, on each node"),
+    )
+    .hint(statement)
 }
 
-/// Warns where schedules leave a place that failed and binlogs stay at another: whether that one works is not known here.
-fn stays(context: &Context) -> Option<Finding> {
+/// Warns if the schedules move but the binlogs stay on another storage, which may have failed too.
+fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let incident = &context.desired.incident;
-    let has_moved = incident.has_moved() && !incident.schedules.is_empty();
-    let storage = backup.storages.get(backup.pitr_on()?).filter(|_| has_moved)?;
+    if !incident.has_moved() || incident.schedules.is_empty() {
+        return None;
+    }
+    let storage = backup.storages.get(backup.pitr_on()?)?;
 
     // An earlier incident already moved the binlogs to this target.
     let mut earlier = context.subject.history.iter().map(|earlier| &earlier.to);
@@ -131,66 +138,68 @@ fn stays(context: &Context) -> Option<Finding> {
         return None;
     }
 
-    let fact = format!(
+    let message = format!(
         "point-in-time recovery stays on `{}`, at `{}`: if that storage failed too, it stops every backup",
         storage.name,
         storage.endpoint()
     );
     // The target cannot also be the failed storage.
-    let hint = (storage.name != incident.to.target).then(|| format!("--storage {}", quoted(&storage.name)));
-    Some(Finding { hint: hint.map(Into::into), ..Finding::warn("pitr-stays", fact) })
+    let hint = (storage.name != incident.to.target).then(|| Hint::flag("--storage", &storage.name));
+    Some(Finding::warn("pitr-stays", message).optional_hint(hint))
 }
 
-/// Warns where no schedule moved: a Backup that succeeded was written to another place than the binlogs' new one.
-fn unproven(context: &Context) -> Option<Finding> {
+/// Warns if only the binlogs moved, because scheduled backups then prove nothing about the target.
+fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
-    let is_unproven = incident.action != Action::Rotate && incident.to.storages.is_empty();
+    if incident.action == Action::Rotate || !incident.to.storages.is_empty() {
+        return None;
+    }
+
     let name = &incident.to.binlogs;
-    let fact =
+    let message =
         format!("no schedule writes to the storage of `{name}`, so only an on-demand Backup proves that it works");
-    is_unproven.then(|| Finding::warn("binlogs-unproven", fact).hint(format!("storageName: {name}")))
+    Some(Finding::warn("binlogs-unproven", message).hint(format!("storageName: {name}")))
 }
 
-/// Says whether the place for binlogs is known to be empty.
-fn binlog_place(context: &Context, level: Level) -> Option<Finding> {
-    let is_known =
-        context.subject.has_empty_binlog_place || !matches!(context.request.action, Action::Failover | Action::Move);
+/// Reports a new binlog location that the user has not declared empty.
+fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Finding> {
+    let is_new_location = matches!(context.request.action, Action::Failover | Action::Move);
+    if !is_new_location || context.subject.has_empty_binlog_place {
+        return None;
+    }
+
     let name = &context.desired.incident.to.binlogs;
-    let place = context.desired.backup.storages.get(name).filter(|_| !is_known)?.place()?;
-    let fact = format!(
-        "`{place}` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty"
+    let location = context.desired.backup.storages.get(name)?.place()?;
+    let message = format!(
+        "`{location}` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty"
     );
     let cluster = &context.subject.bare.id;
     let hint = format!("leeward.yaml: {{version: 1, clusters: {{\"{cluster}\": {{binlogsEmpty: true}}}}}}");
-    Some(Finding::of("binlogs-not-declared-empty", level, fact).hint(hint))
+    Some(Finding::of("binlogs-not-declared-empty", level, message).hint(hint))
 }
 
-/// Returns what is wrong with turning point-in-time recovery on again.
-fn at_resume(context: &Context) -> Vec<Finding> {
-    let mut findings = vec![confirmation(context)];
-    findings.extend(unproven(context));
-    findings.extend(assumed_binlogs(context));
-    findings.extend(unlike(context));
+/// Checks that it is safe to turn PITR on again.
+fn check_resume(context: &GuardContext) -> Vec<Finding> {
+    let mut findings = vec![check_backup_proof(context)];
+    findings.extend(check_binlog_only_target(context));
+    findings.extend(note_assumed_binlogs(context));
+    findings.extend(check_matches_proven_storage(context));
     findings.extend(check_rotated_bucket(context));
-    findings.extend(timeout(context));
-    findings.extend(binlog_place(context, Level::Warn));
-    findings.extend(resources(context, Level::Refuse));
-    findings.extend(without_keys(context, Level::Refuse));
+    findings.extend(check_timeout(context));
+    findings.extend(check_location_is_empty(context, Level::Warn));
+    findings.extend(check_resources(context, Level::Refuse));
+    findings.extend(check_credentials(context, Level::Refuse));
     findings
 }
 
-/// Refuses without a Backup that succeeded: on a dead bucket point-in-time recovery stops every backup (docs/operator.md 9).
-fn confirmation(context: &Context) -> Finding {
+/// Requires a successful Backup on the target, because PITR on a broken bucket stops every backup (docs/operator.md 9).
+fn check_backup_proof(context: &GuardContext) -> Finding {
     let to = &context.desired.incident.to;
     let to = if to.storages.is_empty() { std::slice::from_ref(&to.binlogs) } else { &to.storages };
     let incident = &context.desired.incident;
-    let look = format!(
-        "leeward verify --incident {} --cluster {} --test-backup",
-        quoted(&incident.id),
-        quoted(&incident.cluster.shown())
-    );
+    let test_backup = test_backup_command(&incident.id, &incident.cluster);
     match (&context.subject.proof, &incident.confirmed_backup) {
-        (Proof::Refuted { fact }, _) => Finding::refuse("unconfirmed", fact.as_str()).hint(look),
+        (Proof::Refuted { fact: message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
         (Proof::Verdict { backup, storage, at }, _) => Finding::note(
             "backup-verified",
             format!("Backup `{backup}` succeeded on `{storage}`, according to the verdict of {at}"),
@@ -200,29 +209,30 @@ fn confirmation(context: &Context) -> Finding {
             format!("Backup `{backup}` succeeded on `{storage}`, according to the cluster"),
         ),
         (Proof::Word, Some(name)) => {
-            let on = to.join("` or `");
-            let fact =
-                format!("assuming that Backup `{name}` succeeded on `{on}`: no access to the cluster to check it");
-            Finding::note("backup-not-checked", fact)
+            let storages = to.join("` or `");
+            let message = format!(
+                "assuming that Backup `{name}` succeeded on `{storages}`: no access to the cluster to check it"
+            );
+            Finding::note("backup-not-checked", message)
         }
         (Proof::Word, None) => {
-            let fact = format!("no successful full backup is known on `{}`", to.join("`, `"));
-            Finding::refuse("unconfirmed", fact).hint(look)
+            let message = format!("no successful full backup is known on `{}`", to.join("`, `"));
+            Finding::refuse("unconfirmed", message).hint(test_backup)
         }
     }
 }
 
-/// Says what a planned move assumes, since Git does not show which binlogs the database nodes still have.
-fn assumed_binlogs(context: &Context) -> Option<Finding> {
+/// Notes the assumption of a planned move, since Git does not show which binlogs the database nodes still have.
+fn note_assumed_binlogs(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let is_moved = incident.action == Action::Move && incident.moves_binlogs();
-    let fact =
+    let message =
         "assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones";
-    is_moved.then(|| Finding::note("binlogs-assumed", fact))
+    is_moved.then(|| Finding::note("binlogs-assumed", message))
 }
 
-/// Refuses binlogs on a place unlike the one that backups proved (docs/operator.md 12.10).
-fn unlike(context: &Context) -> Option<Finding> {
+/// Refuses a binlog storage whose connection settings differ from those of the successful backup (docs/operator.md 12.10).
+fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
     let to = &context.desired.incident.to;
 
@@ -231,23 +241,27 @@ fn unlike(context: &Context) -> Option<Finding> {
     let proven = backup.storages.get(to.storages.first()?)?;
     let binlogs = backup.storages.get(backup.pitr_on()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
-    let parts = [
+    let comparisons = [
         ("endpoint", "s3.endpointUrl", proven.endpoint() == binlogs.endpoint()),
         ("bucket", "s3.bucket", is_rotation || proven.bucket() == binlogs.bucket()),
         ("Secret", "s3.credentialsSecret", proven.credentials_secret() == binlogs.credentials_secret()),
         ("verifyTLS", "verifyTLS", is_rotation || proven.verifies_tls() == binlogs.verifies_tls()),
         ("caBundle", "s3.caBundle", is_rotation || ca(proven) == ca(binlogs)),
     ];
-    let (part, field, _) = parts.into_iter().find(|(_, _, is_same)| !is_same)?;
-    let fact = format!("{part} of `{}` differs from that of `{}`, where a backup succeeded", binlogs.name, proven.name);
-    Some(Finding::refuse("binlogs-unlike-backups", fact).hint(format!("storages.{}.{field}", binlogs.name)))
+    let (setting, field, _) = comparisons.into_iter().find(|(_, _, is_same)| !is_same)?;
+    let message =
+        format!("{setting} of `{}` differs from that of `{}`, where a backup succeeded", binlogs.name, proven.name);
+    Some(Finding::refuse("binlogs-unlike-backups", message).hint(format!("storages.{}.{field}", binlogs.name)))
 }
 
 /// Warns if new keys were proven in another bucket than that of the binlogs, where they may lack permissions.
-fn check_rotated_bucket(context: &Context) -> Option<Finding> {
+fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     let incident = &context.desired.incident;
     let backup = &context.desired.backup;
-    let binlogs = backup.storages.get(&incident.to.binlogs).filter(|_| incident.action == Action::Rotate)?;
+    if incident.action != Action::Rotate {
+        return None;
+    }
+    let binlogs = backup.storages.get(&incident.to.binlogs)?;
 
     let is_same_bucket =
         |name: &String| backup.storages.get(name).is_some_and(|storage| storage.bucket() == binlogs.bucket());
@@ -259,48 +273,57 @@ fn check_rotated_bucket(context: &Context) -> Option<Finding> {
         return None;
     }
 
-    let fact = format!(
+    let message = format!(
         "no backup is known to have used Secret `{}` in the bucket of `{}`: if its keys are refused there, the binlog collector stops every backup",
         incident.to.target, binlogs.name
     );
-    let cluster = quoted(&context.subject.current.id.to_string());
-    let hint = format!("leeward diagnose --cluster {cluster} --context NAME --probe --read-secrets --write-probe");
-    Some(Finding::warn("binlogs-unproven", fact).hint(hint))
+    let hint = SuggestedCommand::leeward(Subcommand::Diagnose)
+        .flag("--cluster", &context.subject.current.id)
+        .flag("--context", placeholder("NAME"))
+        .switch("--probe")
+        .switch("--read-secrets")
+        .switch("--write-probe");
+    Some(Finding::warn("binlogs-unproven", message).hint(hint))
 }
 
-/// Returns whether the place for binlogs has no keys: backups can use the node's role, the collector cannot (docs/operator.md 8).
-fn without_keys(context: &Context, level: Level) -> Option<Finding> {
+/// Reports a binlog storage without a Secret. Unlike backups, the collector cannot use the node's role (docs/operator.md 8).
+fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     let name = &context.desired.incident.to.binlogs;
     let storage = context.desired.backup.storages.get(name).filter(|storage| storage.credentials_secret().is_none())?;
-    let fact =
+    let message =
         format!("storage `{}` has no Secret, and the binlog collector cannot get its keys from a role", storage.name);
-    Some(Finding::of("pitr-without-secret", level, fact).hint("choose a target with `credentialsSecret`"))
+    Some(Finding::of("pitr-without-secret", level, message).hint("choose a target with `credentialsSecret`"))
 }
 
 /// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md 12.11).
-fn timeout(context: &Context) -> Option<Finding> {
+fn check_timeout(context: &GuardContext) -> Option<Finding> {
     context.desired.backup.pitr_on()?;
 
     let number = |field: &str| context.desired.backup.pitr.value.get(field).and_then(Value::as_f64);
     if context.subject.rules.has(Quirk::HurriesCollector) {
-        let seconds = number("timeBetweenUploads").unwrap_or(SPAN_DEFAULT);
-        let fact = format!(
+        let seconds = number("timeBetweenUploads").unwrap_or(DEFAULT_UPLOAD_INTERVAL);
+        let message = format!(
             "`pitr.timeBetweenUploads` is {seconds}: if the collector needs longer to read all binlogs of the node, it starts over"
         );
-        let hint = format!("timeBetweenUploads: {SPAN_SECONDS}");
-        return (seconds < SPAN_SECONDS).then(|| Finding::warn("pitr-timeout", fact).hint(hint));
+        let hint = format!("timeBetweenUploads: {RECOMMENDED_UPLOAD_INTERVAL}");
+        return (seconds < RECOMMENDED_UPLOAD_INTERVAL).then(|| Finding::warn("pitr-timeout", message).hint(hint));
     }
-    let seconds = number("timeoutSeconds").filter(|_| !context.subject.rules.has(Quirk::CollectsBlindly))?;
-    let fact = format!(
+    // The oldest collectors do not read `timeoutSeconds`.
+    if context.subject.rules.has(Quirk::CollectsBlindly) {
+        return None;
+    }
+
+    let seconds = number("timeoutSeconds")?;
+    let message = format!(
         "`pitr.timeoutSeconds` is {seconds}: the first upload sends all binlogs of the node, and starts over if it takes longer"
     );
-    (seconds < TIMEOUT_SECONDS)
-        .then(|| Finding::warn("pitr-timeout", fact).hint(format!("timeoutSeconds: {TIMEOUT_SECONDS}")))
+    (seconds < DEFAULT_TIMEOUT_SECONDS)
+        .then(|| Finding::warn("pitr-timeout", message).hint(format!("timeoutSeconds: {DEFAULT_TIMEOUT_SECONDS}")))
 }
 
-/// Returns whether the operator panics on the collector's resources (docs/operator.md 1).
-fn resources(context: &Context, level: Level) -> Option<Finding> {
-    let fact = "`pitr.resources` sets no memory, which crashes the operator";
-    let finding = || Finding::of("pitr-resources", level, fact).hint("resources.requests.memory");
+/// Reports collector resources that make the operator panic (docs/operator.md 1).
+fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
+    let message = "`pitr.resources` sets no memory, which crashes the operator";
+    let finding = || Finding::of("pitr-resources", level, message).hint("resources.requests.memory");
     context.desired.backup.pitr.lacks_memory().then(finding)
 }

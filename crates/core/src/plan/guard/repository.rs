@@ -1,49 +1,48 @@
-//! Guards on the repository: Secrets that are not there under the name written, and controllers that change the build.
+//! Guards for the rest of the repository: missing Secrets, and Flux or Argo CD settings that interfere with the change.
 
 use serde_json::Value;
 
-use super::Context;
+use super::GuardContext;
 use crate::discovery::{Owner, Transform, TransformEffect};
 use crate::model::finding::Finding;
 use crate::model::substitution::variable_in;
 use crate::model::target::Target;
 use crate::plan::changes::Change;
 
-/// Returns what is wrong with what surrounds the cluster.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
-    let mut findings = secrets(context);
-    findings.extend(transforms(context));
-    findings.extend(substitution(context));
-    findings.extend(suspended(context));
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    let mut findings = check_secrets(context);
+    findings.extend(check_transforms(context));
+    findings.extend(check_variables(context));
+    findings.extend(check_suspended(context));
     findings
 }
 
-/// Says of each Secret that is newly named whether it is produced, renamed or only declared.
-fn secrets(context: &Context) -> Vec<Finding> {
+/// Reports each newly referenced Secret that the build does not produce in the cluster's namespace.
+fn check_secrets(context: &GuardContext) -> Vec<Finding> {
     let subject = context.subject;
-    let mut names: Vec<String> = context.desired.changes.iter().flat_map(secrets_of).collect();
+    let mut names: Vec<String> = context.desired.changes.iter().flat_map(referenced_secrets).collect();
     if let Some(Target::Listed(_)) = subject.target {
-        names.extend(context.new_homes().filter_map(|home| home.credentials_secret().map(str::to_owned)));
+        names.extend(context.target_storages().filter_map(|storage| storage.credentials_secret().map(str::to_owned)));
     }
     names.sort();
     names.dedup();
-    let unproduced = names.into_iter().filter(|name| !subject.secrets.contains(name));
-    unproduced.map(|name| secret(context, &name)).collect()
+    let missing = names.into_iter().filter(|name| !subject.secrets.contains(name));
+    missing.map(|name| missing_secret_finding(context, &name)).collect()
 }
 
-/// Says what is known of a Secret that the build does not produce under its name.
-fn secret(context: &Context, name: &str) -> Finding {
+fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
     if let Some((_, built)) = context.subject.renamed_secrets.iter().find(|(before, _)| before == name) {
-        let fact = format!("the build renames Secret `{name}` to `{built}`, so the cluster would not find it");
-        return Finding::refuse("secret-renamed", fact).hint(format!("credentialsSecret: {built}"));
+        let message = format!("the build renames Secret `{name}` to `{built}`, so the cluster would not find it");
+        return Finding::refuse("secret-renamed", message).hint(format!("credentialsSecret: {built}"));
     }
-    if let Some((_, there)) = context.subject.foreign_secrets.iter().find(|(built, _)| built == name) {
-        let fact = format!("the build puts Secret `{name}` into namespace `{there}`, not into the cluster's");
-        return Finding::warn("secret-elsewhere", fact).hint(format!("namespace: {}", namespace(context)));
+    if let Some((_, other_namespace)) = context.subject.foreign_secrets.iter().find(|(built, _)| built == name) {
+        let message =
+            format!("the build puts Secret `{name}` into namespace `{other_namespace}`, not into the cluster's");
+        return Finding::warn("secret-elsewhere", message).hint(format!("namespace: {}", display_namespace(context)));
     }
     if matches!(context.subject.target, Some(Target::Listed(_))) {
-        let fact = format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
-        return Finding::warn("secret-unknown", fact).hint("add this storage as a target to leeward.yaml");
+        let message = format!("Secret `{name}` of this storage is neither in Git nor in leeward.yaml");
+        return Finding::warn("secret-unknown", message).hint("add this storage as a target to leeward.yaml");
     }
     Finding::note(
         "secret-declared",
@@ -51,18 +50,16 @@ fn secret(context: &Context, name: &str) -> Finding {
     )
 }
 
-/// Returns the cluster's namespace for people.
-fn namespace<'a>(context: &'a Context) -> &'a str {
+fn display_namespace<'a>(context: &'a GuardContext) -> &'a str {
     context.subject.bare.id.namespace.as_deref().unwrap_or("NAMESPACE")
 }
 
-/// Returns the Secrets that a change names.
-fn secrets_of(change: &Change) -> Vec<String> {
+fn referenced_secrets(change: &Change) -> Vec<String> {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     match change {
         Change::AddStorage { value, .. } => {
-            let named = ["/s3/credentialsSecret", "/s3/caBundle/name", "/azure/credentialsSecret"];
-            named.iter().filter_map(|pointer| value.pointer(pointer).and_then(text)).collect()
+            let pointers = ["/s3/credentialsSecret", "/s3/caBundle/name", "/azure/credentialsSecret"];
+            pointers.iter().filter_map(|pointer| value.pointer(pointer).and_then(text)).collect()
         }
         Change::SetStorageField { field, now, .. }
             if field.last().is_some_and(|field| field == "credentialsSecret") =>
@@ -73,49 +70,48 @@ fn secrets_of(change: &Change) -> Vec<String> {
     }
 }
 
-/// Returns what the controller does to the build that can undo or break the recovery.
-fn transforms(context: &Context) -> Vec<Finding> {
+/// Reports changes that the controller makes after the build, because they can undo or break the recovery.
+fn check_transforms(context: &GuardContext) -> Vec<Finding> {
     let owners = &context.subject.owners;
     owners
         .iter()
-        .flat_map(|owner| owner.transforms.iter().map(move |transform| of_transform(owner, transform)))
+        .flat_map(|owner| owner.transforms.iter().map(move |transform| transform_finding(owner, transform)))
         .collect()
 }
 
-/// Returns what one step after the build means.
-fn of_transform(owner: &Owner, transform: &Transform) -> Finding {
-    let what = format!("`{}` of {} `{}` in `{}`", transform.field, owner.controller, owner.object, owner.file);
+fn transform_finding(owner: &Owner, transform: &Transform) -> Finding {
+    let step = format!("`{}` of {} `{}` in `{}`", transform.field, owner.controller, owner.object, owner.file);
     let id = "controller-transform";
     match transform.effect {
         TransformEffect::BackupBlock => {
-            Finding::refuse(id, format!("{what} changes the backup settings after the build"))
+            Finding::refuse(id, format!("{step} changes the backup settings after the build"))
                 .hint("move the patch into the repository")
         }
-        TransformEffect::Names => Finding::refuse(id, format!("{what} renames objects after the build"))
+        TransformEffect::Names => Finding::refuse(id, format!("{step} renames objects after the build"))
             .hint("move the prefix or suffix into the kustomization"),
         TransformEffect::Other => {
-            Finding::warn(id, format!("{what} changes objects after the build: leeward checked only the build"))
+            Finding::warn(id, format!("{step} changes objects after the build: leeward checked only the build"))
         }
     }
 }
 
-/// Says what keeps the controller from applying a merged change.
-fn suspended(context: &Context) -> Option<Finding> {
-    let (owner, why) = context.subject.owners.iter().find_map(|owner| Some((owner, owner.suspended.as_ref()?)))?;
-    let fact = format!("{} `{}` will not apply a merged change by itself: {why}", owner.controller, owner.object);
-    Some(Finding::warn("controller-suspended", fact))
+/// Warns if the controller will not apply the merged change automatically.
+fn check_suspended(context: &GuardContext) -> Option<Finding> {
+    let (owner, reason) = context.subject.owners.iter().find_map(|owner| Some((owner, owner.suspended.as_ref()?)))?;
+    let message = format!("{} `{}` will not apply a merged change by itself: {reason}", owner.controller, owner.object);
+    Some(Finding::warn("controller-suspended", message))
 }
 
-/// Refuses a `${` where the controller replaces it (docs/gitops.md 2.1).
-fn substitution(context: &Context) -> Option<Finding> {
+/// Refuses a new value with a `${`, if Flux would substitute it (docs/gitops.md 2.1).
+fn check_variables(context: &GuardContext) -> Option<Finding> {
     let owner = context.subject.owners.iter().find(|owner| owner.substitutes.is_some())?;
-    let text = context.desired.changes.iter().flat_map(written).find_map(|value| variable_in(&value))?;
-    let fact = format!("a new value contains `{text}`, which {} `{}` replaces", owner.controller, owner.object);
-    Some(Finding::refuse("substitution", fact).hint("kustomize.toolkit.fluxcd.io/substitute: disabled"))
+    let text = context.desired.changes.iter().flat_map(written_values).find_map(|value| variable_in(&value))?;
+    let message = format!("a new value contains `{text}`, which {} `{}` replaces", owner.controller, owner.object);
+    Some(Finding::refuse("substitution", message).hint("kustomize.toolkit.fluxcd.io/substitute: disabled"))
 }
 
-/// Returns the values that a change writes; what is only tested is not.
-fn written(change: &Change) -> Vec<Value> {
+/// Returns the values that a change writes, without those that its patch only tests.
+fn written_values(change: &Change) -> Vec<Value> {
     match change {
         Change::RemoveStorage { .. } => Vec::new(),
         Change::AddStorage { name, value, .. } => vec![Value::from(name.as_str()), value.clone()],

@@ -1,73 +1,84 @@
-//! Guards on schedules: lost runs, frozen retention, expressions that the operator does not survive.
+//! Guards for schedules: colliding backup names, cron expressions that break the operator, and changes to retention.
 
 use serde_json::Value;
 
-use super::Context;
+use super::GuardContext;
 use crate::model::backup::{Backup, Schedule};
 use crate::model::cron::{Hazard, hazard};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::{Quirk, Rules};
 
-/// The characters of a name of a cluster or a storage that the operator puts into a backup's name (docs/operator.md 2).
-const NAME_PART: usize = 16;
+/// The operator truncates cluster and storage names to this length in a backup's name (docs/operator.md 2).
+const NAME_PREFIX_LENGTH: usize = 16;
 
-/// Returns what is wrong with schedules.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
-    let mut findings = name_pairs(context);
-    let crons = context.desired.backup.schedules.iter();
-    findings.extend(crons.filter_map(|schedule| of_cron(schedule, context.subject.rules)));
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
+    let mut findings = check_backup_names(context);
+    let schedules = context.desired.backup.schedules.iter();
+    findings.extend(schedules.filter_map(|schedule| check_cron(schedule, context.subject.rules)));
     if context.request.stage == Stage::Protect {
-        findings.extend(frozen(context));
-        findings.extend(bucket_rules(context));
-        findings.extend(moved(context).flat_map(|schedule| of_retention(context, schedule)));
+        findings.extend(warn_pruning_stops(context));
+        findings.extend(note_lifecycle_rules(context));
+        findings.extend(moved_schedules(context).flat_map(|schedule| explain_retention(context, schedule)));
     } else if context.request.action == Action::Move {
-        findings.extend(pruned(context));
+        findings.extend(warn_pruning_continues(context));
     }
     findings
 }
 
 /// Returns the schedules as they were before they moved.
-fn moved<'a>(context: &'a Context) -> impl Iterator<Item = &'a Schedule> {
-    let moves = |schedule: &&Schedule| context.desired.affected.covers(&schedule.storage);
+fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Schedule> {
     let incident = &context.desired.incident;
     let is_moving = incident.has_moved() && !incident.schedules.is_empty();
-    context.subject.bare.backup.schedules.iter().filter(moves).filter(move |_| is_moving)
+    context
+        .subject
+        .bare
+        .backup
+        .schedules
+        .iter()
+        .filter(move |schedule| is_moving && context.desired.affected.contains(&schedule.storage))
 }
 
-/// Refuses two schedules whose backups get one name: the operator drops one run in silence (docs/operator.md 12.5).
-fn name_pairs(context: &Context) -> Vec<Finding> {
-    let before = same_named(&context.subject.bare.backup);
-    let after = same_named(&context.desired.backup);
+/// Reports schedules whose backups get the same name, because the operator silently drops one of them
+/// (docs/operator.md 12.5). Only new collisions are refused.
+fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
+    let before = colliding_pairs(&context.subject.bare.backup);
+    let after = colliding_pairs(&context.desired.backup);
     let level = if after.len() > before.len() { Level::Refuse } else { Level::Warn };
-    let finding = |(a, b): &(&Schedule, &Schedule)| {
-        let fact = format!(
+    let finding = |(first, second): &(&Schedule, &Schedule)| {
+        let message = format!(
             "schedules `{}` and `{}` run at the same time, and their storage names share the prefix `{}`: both backups get the same name, and one is lost",
-            a.name,
-            b.name,
-            name_part(&a.storage)
+            first.name,
+            second.name,
+            backup_name_prefix(&first.storage)
         );
-        Finding::of("backup-name-shared", level, fact).hint("give the target another name")
+        Finding::of("backup-name-shared", level, message).hint("give the target another name")
     };
     after.iter().map(finding).collect()
 }
 
-/// Returns the pairs of schedules with one cron and one start of the storage's name.
-fn same_named(backup: &Backup) -> Vec<(&Schedule, &Schedule)> {
+fn colliding_pairs(backup: &Backup) -> Vec<(&Schedule, &Schedule)> {
     let schedules = &backup.schedules;
-    let same = |a: &Schedule, b: &Schedule| a.cron == b.cron && name_part(&a.storage) == name_part(&b.storage);
-    let pairs = schedules.iter().enumerate().flat_map(|(index, a)| schedules[index + 1..].iter().map(move |b| (a, b)));
-    pairs.filter(|(a, b)| same(a, b)).collect()
+    let pairs = schedules
+        .iter()
+        .enumerate()
+        .flat_map(|(index, first)| schedules[index + 1..].iter().map(move |second| (first, second)));
+    pairs.filter(|(first, second)| backup_names_collide(first, second)).collect()
+}
+
+/// Returns whether two schedules produce the same backup names, given that their clusters have the same name prefix.
+pub(super) fn backup_names_collide(first: &Schedule, second: &Schedule) -> bool {
+    first.cron == second.cron && backup_name_prefix(&first.storage) == backup_name_prefix(&second.storage)
 }
 
 /// Returns the part of a cluster's or a storage's name that goes into a backup's name.
-pub(in crate::plan) fn name_part(name: &str) -> String {
-    name.chars().take(NAME_PART).collect()
+pub(super) fn backup_name_prefix(name: &str) -> String {
+    name.chars().take(NAME_PREFIX_LENGTH).collect()
 }
 
-/// Warns about an expression that the operator does not survive; leeward changes none.
-fn of_cron(schedule: &Schedule, rules: Rules) -> Option<Finding> {
-    let why = match hazard(&schedule.cron)? {
+/// Warns about a cron expression that the operator cannot run. leeward never changes these expressions.
+fn check_cron(schedule: &Schedule, rules: Rules) -> Option<Finding> {
+    let reason = match hazard(&schedule.cron)? {
         Hazard::Every if !rules.has(Quirk::PanicsOnEvery) => return None,
         Hazard::Every => {
             "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready"
@@ -75,62 +86,64 @@ fn of_cron(schedule: &Schedule, rules: Rules) -> Option<Finding> {
         Hazard::ShortChecksum => "its checksum is too short, which crashes the operator at the next run",
         Hazard::Unreadable => "the operator cannot parse it as five fields",
     };
-    let fact = format!("cron `{}` of schedule `{}`: {why}", schedule.cron, schedule.name);
-    Some(Finding::warn("cron-hazard", fact).hint("change a minute of the cron in the base"))
+    let message = format!("cron `{}` of schedule `{}`: {reason}", schedule.cron, schedule.name);
+    Some(Finding::warn("cron-hazard", message).hint("change a minute of the cron in the base"))
 }
 
-/// Says that backups under the old names are kept.
-fn frozen(context: &Context) -> Option<Finding> {
-    let names: Vec<&str> = moved(context).map(|schedule| schedule.name.as_str()).collect();
+/// Warns that retention no longer applies to the existing backups of renamed schedules.
+fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
+    let names: Vec<&str> = moved_schedules(context).map(|schedule| schedule.name.as_str()).collect();
     let storages = context.desired.affected.storages.join("`, `");
-    let but = if context.subject.rules.has(Quirk::LeavesData) {
+    let caveat = if context.subject.rules.has(Quirk::LeavesData) {
         ", but not while the storage is down: their data would stay"
     } else {
         ""
     };
-    let fact = format!(
-        "existing backups of `{}` on `{storages}` are kept and no longer pruned: delete them by hand once you no longer need them{but}",
+    let message = format!(
+        "existing backups of `{}` on `{storages}` are kept and no longer pruned: delete them by hand once you no longer need them{caveat}",
         names.join("`, `")
     );
-    (!names.is_empty()).then(|| Finding::warn("retention-frozen", fact))
+    (!names.is_empty()).then(|| Finding::warn("retention-frozen", message))
 }
 
-/// Says that retention goes on across the two storages, since the schedules keep their names.
-fn pruned(context: &Context) -> Option<Finding> {
+/// Warns that a planned move prunes backups on the old storage, since the schedules keep their names.
+fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
     let prunes = |schedule: &&Schedule| schedule.keeps().1;
-    let names: Vec<&str> = moved(context).filter(prunes).map(|schedule| schedule.name.as_str()).collect();
-    let mut storages: Vec<&str> = moved(context).filter(prunes).map(|schedule| schedule.storage.as_str()).collect();
+    let names: Vec<&str> = moved_schedules(context).filter(prunes).map(|schedule| schedule.name.as_str()).collect();
+    let mut storages: Vec<&str> =
+        moved_schedules(context).filter(prunes).map(|schedule| schedule.storage.as_str()).collect();
     storages.sort_unstable();
     storages.dedup();
-    let fact = format!(
+    let message = format!(
         "each new backup of `{}` deletes the oldest one, first those on `{}`",
         names.join("`, `"),
         storages.join("`, `")
     );
-    (!names.is_empty()).then(|| Finding::warn("retention-continues", fact))
+    (!names.is_empty()).then(|| Finding::warn("retention-continues", message))
 }
 
-/// Says what deletes old backups although the operator does not: it counts successes, a bucket's rules count days.
-fn bucket_rules(context: &Context) -> Option<Finding> {
+/// Notes that a bucket's lifecycle rules delete backups by age, even while no new ones arrive.
+fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
     let storages = &context.subject.bare.backup.storages;
     let is_bucket = |schedule: &&Schedule| storages[&schedule.storage].kind() != "filesystem";
-    let mut names: Vec<&str> = moved(context).filter(is_bucket).map(|schedule| schedule.storage.as_str()).collect();
+    let mut names: Vec<&str> =
+        moved_schedules(context).filter(is_bucket).map(|schedule| schedule.storage.as_str()).collect();
     names.dedup();
-    let fact = format!(
+    let message = format!(
         "not checked: lifecycle rules on the bucket of `{}` would go on deleting old backups while no new ones arrive",
         names.join("`, `")
     );
-    (!names.is_empty()).then(|| Finding::note("bucket-lifecycle", fact))
+    (!names.is_empty()).then(|| Finding::note("bucket-lifecycle", message))
 }
 
-/// Says what retention of one moved schedule means.
-fn of_retention(context: &Context, schedule: &Schedule) -> Vec<Finding> {
+/// Explains retention settings of a moved schedule that may not do what the user expects.
+fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding> {
     let rules = context.subject.rules;
     let retention = schedule.value.get("retention");
     let keep = schedule.value.get("keep");
     let deletes = retention.and_then(|retention| retention.get("deleteFromStorage")).and_then(Value::as_bool);
     let name = &schedule.name;
-    let facts = [
+    let notes = [
         (
             keep.is_some() && retention.is_none() && rules.knows("retention"),
             format!("`keep` of schedule `{name}` becomes `retention`, which also deletes old backups from the storage"),
@@ -157,5 +170,9 @@ fn of_retention(context: &Context, schedule: &Schedule) -> Vec<Finding> {
             ),
         ),
     ];
-    facts.into_iter().filter(|(holds, _)| *holds).map(|(_, fact)| Finding::note("retention-meaning", fact)).collect()
+    notes
+        .into_iter()
+        .filter(|(applies, _)| *applies)
+        .map(|(_, message)| Finding::note("retention-meaning", message))
+        .collect()
 }

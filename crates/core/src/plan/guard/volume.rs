@@ -1,25 +1,25 @@
-//! Guards on filesystem storages: one volume a backup, made by the operator from a claim (docs/operator.md 3, 12.15-17).
+//! Guards for filesystem storages, where the operator creates one volume claim per backup (docs/operator.md 3, 12.15-17).
 
 use serde_json::Value;
 
-use super::Context;
+use super::GuardContext;
 use crate::model::backup::{Backup, Schedule, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::quantity::Quantity;
 use crate::model::target::Target;
+use crate::suggestion::Hint;
 
-/// Returns what is wrong with volumes.
-pub(super) fn check(context: &Context) -> Vec<Finding> {
+pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let filesystems = context.desired.backup.storages.values().filter(|storage| storage.kind() == "filesystem");
-    let mut findings: Vec<Finding> = filesystems.filter_map(|storage| unusable(context, storage)).collect();
-    findings.extend(capacity(context));
+    let mut findings: Vec<Finding> = filesystems.filter_map(|storage| check_claim(context, storage)).collect();
+    findings.extend(check_capacity(context));
     findings
 }
 
-/// Returns why the operator cannot make volumes for a storage: anything but a full claim is a nil panic or an error.
-fn unusable(context: &Context, storage: &Storage) -> Option<Finding> {
+/// Reports a missing or incomplete claim template, which makes the operator panic or fail.
+fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
     let claim = storage.value.pointer("/volume/persistentVolumeClaim");
-    let fact = match claim {
+    let problem = match claim {
         None => "has no `volume.persistentVolumeClaim`: anything else crashes the operator",
         Some(claim) if claim.pointer("/resources/requests/storage").is_none() => {
             "has a claim without `resources.requests.storage`"
@@ -32,57 +32,61 @@ fn unusable(context: &Context, storage: &Storage) -> Option<Finding> {
         }
         Some(_) => return None,
     };
-    let level = if context.new_homes().any(|home| home.name == storage.name) { Level::Refuse } else { Level::Warn };
+    let level =
+        if context.target_storages().any(|target| target.name == storage.name) { Level::Refuse } else { Level::Warn };
     let name = &storage.name;
-    let finding = Finding::of("volume-unusable", level, format!("storage `{name}` {fact}"));
+    let finding = Finding::of("volume-unusable", level, format!("storage `{name}` {problem}"));
     Some(finding.hint(format!("storages.{name}.volume.persistentVolumeClaim")))
 }
 
-/// Says how much room the buffer takes, and refuses where a quota is smaller.
-fn capacity(context: &Context) -> Option<Finding> {
-    let storage = context.new_homes().find(|storage| storage.kind() == "filesystem")?;
-    let size = size(storage).filter(|_| context.subject.rules.prunes())?;
-    let Some(volumes) = volumes(&context.desired.backup, storage) else {
-        let fact =
+/// Reports how much space the buffer needs, and refuses if that exceeds its quota.
+fn check_capacity(context: &GuardContext) -> Option<Finding> {
+    // If retention does not work at all, the `operator` guard reports that instead.
+    if !context.subject.rules.prunes() {
+        return None;
+    }
+
+    let storage = context.target_storages().find(|storage| storage.kind() == "filesystem")?;
+    let size = volume_size(storage)?;
+    let Some(volumes) = max_volumes(&context.desired.backup, storage) else {
+        let message =
             format!("a schedule on `{}` never deletes a backup, and each one takes a volume of {size}", storage.name);
-        return Some(Finding::warn("buffer-unbounded", fact).hint("--retention 2"));
+        return Some(Finding::warn("buffer-unbounded", message).hint(Hint::flag("--retention", 2)));
     };
     let total = size.times_in_gib(volumes);
-    let fact = format!(
+    let message = format!(
         "`{}` needs up to {volumes} volumes of {size}, {total} GiB, and one more for each failed backup",
         storage.name
     );
-    match quota(context.subject.target.as_ref()) {
+    match target_quota(context.subject.target.as_ref()) {
         Some(quota) if size.bytes().saturating_mul(volumes) > quota.bytes() => Some(
-            Finding::refuse("buffer-capacity", format!("{fact}: that exceeds the quota of {quota}"))
-                .hint("--retention 1"),
+            Finding::refuse("buffer-capacity", format!("{message}: that exceeds the quota of {quota}"))
+                .hint(Hint::flag("--retention", 1)),
         ),
         Some(_) => None,
-        None => Some(Finding::note("buffer-capacity", fact)),
+        None => Some(Finding::note("buffer-capacity", message)),
     }
 }
 
-/// Returns what all volumes of a target together may take.
-pub(in crate::plan) fn quota(target: Option<&Target>) -> Option<&Quantity> {
+pub(super) fn target_quota(target: Option<&Target>) -> Option<&Quantity> {
     match target {
         Some(Target::Filesystem(target)) => target.quota.as_ref(),
         _ => None,
     }
 }
 
-/// Returns the size of one volume of a storage.
-pub(in crate::plan) fn size(storage: &Storage) -> Option<Quantity> {
+pub(super) fn volume_size(storage: &Storage) -> Option<Quantity> {
     let size = storage.value.pointer("/volume/persistentVolumeClaim/resources/requests/storage")?.as_str()?;
     Quantity::parse(size).ok()
 }
 
-/// Returns the most volumes of a storage at one time; `None` where a schedule keeps every backup.
-pub(in crate::plan) fn volumes(backup: &Backup, storage: &Storage) -> Option<u128> {
-    backup.schedules_on(&storage.name).map(volumes_of).sum()
+/// Returns the peak number of volumes of a storage, or `None` if a schedule keeps every backup.
+pub(super) fn max_volumes(backup: &Backup, storage: &Storage) -> Option<u128> {
+    backup.schedules_on(&storage.name).map(max_schedule_volumes).sum()
 }
 
-/// Returns the most volumes of a schedule at one time: what it keeps and the one being written.
-fn volumes_of(schedule: &Schedule) -> Option<u128> {
+/// Returns the number of backups that a schedule keeps, plus one for the backup in progress.
+fn max_schedule_volumes(schedule: &Schedule) -> Option<u128> {
     let count = schedule.value.pointer("/retention/count").or_else(|| schedule.value.get("keep"));
     count.and_then(Value::as_u64).filter(|count| *count > 0).map(|count| u128::from(count) + 1)
 }

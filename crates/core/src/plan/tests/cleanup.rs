@@ -1,89 +1,95 @@
-//! Stage cleanup: what is in use stays, and a storage goes only once nobody needs it.
+//! Tests of stage cleanup, which removes a storage only if nothing needs it.
 
 use std::collections::BTreeMap;
 
-use super::fixture::Case;
+use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, PitrBefore, Stage};
 use crate::plan::Change;
 
 /// Returns stage cleanup of a failover that was resumed.
-fn cleanup() -> Case {
-    Case::resume().merged().ask(|request| request.stage = Stage::Cleanup)
+fn cleanup() -> PlanCase {
+    PlanCase::resume().merged().with_request(|request| request.stage = Stage::Cleanup)
 }
 
-/// Returns the case after somebody looked and found Backups on storages.
-fn held(case: Case, found: &[(&str, usize)]) -> Case {
-    let found: BTreeMap<String, usize> = found.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
-    case.know(move |subject| subject.held = Some(found.clone()))
+/// Sets the number of live Backups on each storage.
+fn with_backup_counts(case: PlanCase, counts: &[(&str, usize)]) -> PlanCase {
+    let counts: BTreeMap<String, usize> = counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
+    case.with_subject(move |subject| subject.held = Some(counts.clone()))
 }
 
 #[test]
-fn refuses_to_make_last_what_is_not_finished() {
-    let early = |case: Case, fact: &str, hint: &str| {
-        let case = case.merged().ask(|request| request.stage = Stage::Cleanup);
-        case.says("cleanup-early", &format!("refuse: {fact}\n  hint: {hint}"));
+fn refuses_to_clean_up_an_unfinished_incident() {
+    let assert_refused = |case: PlanCase, message: &str, hint: &str| {
+        let case = case.merged().with_request(|request| request.stage = Stage::Cleanup);
+        case.assert_findings("cleanup-early", &format!("refuse: {message}\n  hint: {hint}"));
     };
-    early(Case::failover(), "point-in-time recovery is still off: stage resume comes first", "--stage resume");
+    assert_refused(
+        PlanCase::failover(),
+        "point-in-time recovery is still off: stage resume comes first",
+        "--stage resume",
+    );
     let to_s3 = "leeward propose --cluster prod:pxc-a/cluster1 --storage nas --to TARGET";
-    early(Case::buffer(), "backups still go to volumes: move them to S3 first", to_s3);
-    let moving = Case::failover().ask(|request| request.action = Action::Move);
-    early(moving, "the backups have not moved yet: stage resume comes first", "--stage resume");
+    assert_refused(PlanCase::buffer(), "backups still go to volumes: move them to S3 first", to_s3);
+    let moving = PlanCase::failover().with_request(|request| request.action = Action::Move);
+    assert_refused(moving, "the backups have not moved yet: stage resume comes first", "--stage resume");
 }
 
 #[test]
-fn an_earlier_incident_that_it_builds_on_ends_too() {
-    // New keys for a storage that backups were moved to.
-    let above = |case: Case| {
-        case.merged().ask(|request| request.stage = Stage::Cleanup).know(|subject| {
-            let opened = subject.incident_in_base.take().unwrap();
-            let pitr = PitrBefore { was_enabled: false, ..opened.pitr.clone() };
-            let keys = Incident { id: "keys".to_owned(), action: Action::Rotate, pitr, ..opened.clone() };
-            (subject.incident_in_base, subject.below) = (Some(keys), vec![opened]);
+fn cleanup_also_ends_an_underlying_incident() {
+    // Adds a key rotation on top of the merged incident, and cleans up the rotation.
+    let with_rotation_on_top = |case: PlanCase| {
+        case.merged().with_request(|request| request.stage = Stage::Cleanup).with_subject(|subject| {
+            let merged = subject.incident_in_base.take().unwrap();
+            let pitr = PitrBefore { was_enabled: false, ..merged.pitr.clone() };
+            let rotation = Incident { id: "keys".to_owned(), action: Action::Rotate, pitr, ..merged.clone() };
+            subject.incident_in_base = Some(rotation);
+            subject.below = vec![merged];
         })
     };
-    let id = Case::failover().plan().incident.unwrap().id;
-    let fact = "point-in-time recovery is still off: stage resume comes first";
-    let early = format!("refuse: {fact}\n  hint: --incident {id} --stage resume");
-    above(Case::failover()).says("cleanup-early", &early);
+    let id = PlanCase::failover().plan().incident.unwrap().id;
+    let message = "point-in-time recovery is still off: stage resume comes first";
+    let early = format!("refuse: {message}\n  hint: --incident {id} --stage resume");
+    with_rotation_on_top(PlanCase::failover()).assert_findings("cleanup-early", &early);
     let ends = format!("warn: this incident builds on earlier ones, so `{id}` ends too");
-    above(Case::resume()).says("incident-ends-too", &ends);
+    with_rotation_on_top(PlanCase::resume()).assert_findings("incident-ends-too", &ends);
 }
 
 #[test]
-fn a_storage_goes_once_no_backup_is_there() {
-    let gone = |case: &Case| {
+fn removes_a_storage_only_if_it_has_no_backups() {
+    let is_removed = |case: &PlanCase| {
         let plan = case.plan();
         assert!(!plan.is_refused(), "{:#?}", plan.findings);
-        let gone =
+        let is_removed =
             plan.changes.iter().any(|change| matches!(change, Change::RemoveStorage { name } if name == "minio-a"));
-        assert_eq!(gone, !plan.desired.storages.contains_key("minio-a"));
-        gone
+        assert_eq!(is_removed, !plan.desired.storages.contains_key("minio-a"));
+        is_removed
     };
-    let unseen = cleanup();
-    assert!(!gone(&unseen));
-    unseen.says(
+    let not_read = cleanup();
+    assert!(!is_removed(&not_read));
+    not_read.assert_findings(
         "backups-not-read",
         "warn: storages stay, because their Backups were not read: `minio-a`\n  hint: --context NAME",
     );
-    let needed = held(cleanup(), &[("minio-a", 3), ("archive", 1)]);
-    assert!(!gone(&needed));
+    let needed = with_backup_counts(cleanup(), &[("minio-a", 3), ("archive", 1)]);
+    assert!(!is_removed(&needed));
     let hint = "leeward backups --cluster prod:pxc-a/cluster1 --storage minio-a";
-    let fact = "storages stay while Backups need them, 3 now: `minio-a`";
-    needed.says("backups-held", &format!("warn: {fact}\n  hint: {hint}"));
-    let empty = held(cleanup(), &[("minio-b", 3)]);
-    assert!(gone(&empty));
-    empty.says(
+    let message = "storages stay while Backups need them, 3 now: `minio-a`";
+    needed.assert_findings("backups-held", &format!("warn: {message}\n  hint: {hint}"));
+    let empty = with_backup_counts(cleanup(), &[("minio-b", 3)]);
+    assert!(is_removed(&empty));
+    empty.assert_findings(
         "secret-unused",
         "note: no storage of this cluster uses Secret `a-keys` now: delete it if nothing else needs it",
     );
 }
 
 #[test]
-fn a_storage_goes_without_an_incident_too() {
-    let of = |storage: &'static str, found: &[(&str, usize)]| {
-        let case = Case::failover().ask(|request| request.stage = Stage::Cleanup);
-        held(case.know(move |subject| subject.storage = storage.to_owned()), found)
+fn cleanup_without_an_incident_refuses_a_used_or_missing_storage() {
+    let cleanup_of = |storage: &'static str, counts: &[(&str, usize)]| {
+        let case = PlanCase::failover().with_request(|request| request.stage = Stage::Cleanup);
+        with_backup_counts(case.with_subject(move |subject| subject.storage = storage.to_owned()), counts)
     };
-    of("minio-a", &[]).says("storage-used", "refuse: backups still go to `minio-a`\n  hint: leeward status");
-    of("other", &[]).says("storage-missing", "refuse: the cluster has no storage `other`");
+    cleanup_of("minio-a", &[])
+        .assert_findings("storage-used", "refuse: backups still go to `minio-a`\n  hint: leeward status");
+    cleanup_of("other", &[]).assert_findings("storage-missing", "refuse: the cluster has no storage `other`");
 }

@@ -1,63 +1,68 @@
-//! The running cluster: what Git says of it, and what only the cluster could tell.
+//! Tests of the guards for paused clusters, blocked backups and rotated Secrets.
 
-use super::fixture::Case;
+use super::fixture::PlanCase;
 
 #[test]
-fn says_what_was_not_checked() {
-    Case::failover().says(
+fn lists_the_checks_that_need_cluster_access() {
+    PlanCase::failover().assert_findings(
         "not-checked",
         "note: not checked without access to the cluster: unfinished Backups on `minio-a`, restores, and whether the cluster is paused",
     );
     let gate = "Backups to volumes fail if the operator's feature gate `XtrabackupSidecar` is on";
-    let says = |version: &str| Case::buffer().operator(version).findings("not-checked").ends_with(gate);
-    assert!(says("1.19.0") && !says("1.18.0"));
+    let mentions_gate =
+        |version: &str| PlanCase::buffer().with_operator(version).findings("not-checked").ends_with(gate);
+    assert!(mentions_gate("1.19.0") && !mentions_gate("1.18.0"));
 }
 
 #[test]
 fn warns_about_a_paused_cluster() {
-    Case::failover()
-        .know(|subject| subject.bare.is_paused = true)
-        .says("cluster-paused", "warn: the cluster is paused (`spec.pause`), so no backup runs\n  hint: pause: false");
+    PlanCase::failover().with_subject(|subject| subject.bare.is_paused = true).assert_findings(
+        "cluster-paused",
+        "warn: the cluster is paused (`spec.pause`), so no backup runs\n  hint: pause: false",
+    );
 }
 
 #[test]
-fn names_the_check_and_the_cure_for_a_held_lease() {
-    Case::failover().base("allowParallel: false").says(
+fn warns_that_an_unfinished_backup_blocks_later_ones() {
+    PlanCase::failover().patch_manifest("allowParallel: false").assert_findings(
         "backup-lease",
         "warn: an unfinished Backup on `minio-a` blocks all later ones (`allowParallel: false`)\n  hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'",
     );
-    Case::rotate(None).base("allowParallel: false").says("backup-lease", "");
-    Case::failover().base("allowParallel: false").operator("1.14.0").says(
+    PlanCase::rotate(None).patch_manifest("allowParallel: false").assert_findings("backup-lease", "");
+    PlanCase::failover().patch_manifest("allowParallel: false").with_operator("1.14.0").assert_findings(
         "backup-lease",
         "warn: an unfinished or failed Backup on `minio-a` blocks all later ones (`allowParallel: false`)\n  hint: kubectl -n pxc-a get pxc-backup; kubectl -n pxc-a patch job xb-BACKUP --type merge -p '{\"spec\":{\"activeDeadlineSeconds\":1}}'; kubectl -n pxc-a delete job xb-BACKUP",
     );
-    Case::failover().base("allowParallel: false").operator("1.12.0").says("backup-lease", "");
+    PlanCase::failover()
+        .patch_manifest("allowParallel: false")
+        .with_operator("1.12.0")
+        .assert_findings("backup-lease", "");
 }
 
 #[test]
-fn says_what_git_does_not_rotate() {
-    Case::rotate(None).says(
+fn a_rotation_names_the_secret_to_update_or_keep() {
+    PlanCase::rotate(None).assert_findings(
         "secret-content",
         "warn: put the new keys into Secret `a-keys` before you merge this, and keep the old keys valid until then",
     );
-    Case::rotate(Some("a-keys")).says(
+    PlanCase::rotate(Some("a-keys")).assert_findings(
         "secret-content",
         "warn: put the new keys into Secret `a-keys` before you merge this, and keep the old keys valid until then",
     );
-    Case::rotate(Some("a-keys-2")).says(
+    PlanCase::rotate(Some("a-keys-2")).assert_findings(
         "old-secret",
         "warn: keep Secret `a-keys` with working keys as long as any Backup uses it (new backups use `a-keys-2`)",
     );
 }
 
 #[test]
-fn names_the_secrets_that_the_base_names() {
-    let stays = |old: &str| {
+fn a_repeated_rotation_warns_about_both_previous_secrets() {
+    let keep_warning = |old: &str| {
         format!(
             "warn: keep Secret `{old}` with working keys as long as any Backup uses it (new backups use `a-keys-3`)"
         )
     };
-    let merged = Case::rotate(Some("a-keys-2")).merged();
-    let again = merged.ask(|request| request.new_secret = Some("a-keys-3".to_owned()));
-    again.says("old-secret", &format!("{}\n{}", stays("a-keys-2"), stays("a-keys")));
+    let merged = PlanCase::rotate(Some("a-keys-2")).merged();
+    let again = merged.with_request(|request| request.new_secret = Some("a-keys-3".to_owned()));
+    again.assert_findings("old-secret", &format!("{}\n{}", keep_warning("a-keys-2"), keep_warning("a-keys")));
 }

@@ -1,4 +1,4 @@
-//! Subjects from YAML text: a cluster, changed by merge patches, and what is asked for it.
+//! A builder for planning tests. It starts from one standard cluster, which tests adjust with YAML merge patches.
 
 use std::collections::BTreeSet;
 
@@ -38,62 +38,65 @@ spec:
       retention: {type: count, count: 12, deleteFromStorage: true}
     pitr: {enabled: true, storageName: minio-a, timeoutSeconds: 3600}
 ";
-/// Another S3 place.
+/// The default S3 target.
 const MINIO_B: &str =
     "{type: s3, endpoint: 'https://b:9000', bucket: dr, region: us-east-1, credentialsSecret: b-keys}";
-/// Volumes.
+/// The default buffer target.
 const NAS: &str = "{type: filesystem, size: 10Gi, accessModes: [ReadWriteMany], quota: 1Ti}";
 
-/// What is planned, and what for.
+/// The input of one call to [`plan`].
 #[derive(Clone)]
-pub(super) struct Case {
-    /// What is asked for.
+pub(super) struct PlanCase {
     pub(super) request: Request,
-    /// The first cluster.
+    /// The cluster whose plan the test checks.
     pub(super) subject: Subject,
-    /// Further clusters of the set.
-    pub(super) set: Vec<Subject>,
-    /// Clusters of the repository outside it.
+    /// Further clusters in the same plan.
+    pub(super) more_subjects: Vec<Subject>,
+    /// Clusters of the repository that are not planned.
     pub(super) others: Vec<Cluster>,
 }
 
-impl Case {
-    /// Returns a failover of the cluster to another S3 place, which nothing stands against.
+impl PlanCase {
+    /// Returns a failover from `minio-a` to `minio-b` that no guard refuses.
     pub(super) fn failover() -> Self {
-        Self::of(Action::Failover, Some(target("minio-b", MINIO_B)))
+        Self::new(Action::Failover, Some(parse_target("minio-b", MINIO_B)))
     }
 
     /// Returns a failover to a storage that the cluster lists.
     pub(super) fn listed() -> Self {
-        Self::of(Action::Failover, Some(Target::Listed("archive".to_owned())))
+        Self::new(Action::Failover, Some(Target::Listed("archive".to_owned())))
     }
 
     /// Returns a move to volumes.
     pub(super) fn buffer() -> Self {
-        Self::of(Action::Buffer, Some(target("nas", NAS)))
+        Self::new(Action::Buffer, Some(parse_target("nas", NAS)))
     }
 
-    /// Returns a rotation of keys, to a Secret of another name where one is given.
+    /// Returns a key rotation, either to a new Secret or in place.
     pub(super) fn rotate(new_secret: Option<&str>) -> Self {
-        let mut case = Self::of(Action::Rotate, None);
+        let mut case = Self::new(Action::Rotate, None);
         case.request.new_secret = new_secret.map(str::to_owned);
         case
     }
 
     /// Returns stage resume of a failover whose stage protect is in the base, confirmed by a Backup.
     pub(super) fn resume() -> Self {
-        Self::failover().merged().ask(|request| {
+        Self::failover().merged().confirm_resume()
+    }
+
+    /// Requests stage resume with `--confirmed-backup manual-1`.
+    pub(super) fn confirm_resume(self) -> Self {
+        self.with_request(|request| {
             request.stage = Stage::Resume;
             request.confirmed_backup = Some("manual-1".to_owned());
         })
     }
 
-    /// Returns a plan of an action for the cluster.
-    fn of(action: Action, target: Option<Target>) -> Self {
-        let bare = cluster(CLUSTER);
+    fn new(action: Action, target: Option<Target>) -> Self {
+        let without_overlay = parse_cluster(CLUSTER);
         let subject = Subject {
-            current: bare.clone(),
-            bare,
+            current: without_overlay.clone(),
+            bare: without_overlay,
             storage: "minio-a".to_owned(),
             target,
             targets: Vec::new(),
@@ -126,10 +129,10 @@ impl Case {
             new_secret: None,
             key_expires: None,
         };
-        Self { request, subject, set: Vec::new(), others: Vec::new() }
+        Self { request, subject, more_subjects: Vec::new(), others: Vec::new() }
     }
 
-    /// Returns the case with its stage protect merged into the base.
+    /// Simulates merging the currently requested stage.
     pub(super) fn merged(mut self) -> Self {
         let plan = self.plan();
         let incident = plan.incident.unwrap_or_else(|| panic!("stage protect is refused: {:?}", plan.findings));
@@ -138,107 +141,101 @@ impl Case {
         self
     }
 
-    /// Returns the case with the backup block merged with a patch, with and without the overlay.
-    pub(super) fn base(mut self, patch: &str) -> Self {
+    /// Patches `spec.backup` in the user's own manifest, which affects the cluster with and without the overlay.
+    pub(super) fn patch_manifest(mut self, patch: &str) -> Self {
         for cluster in [&mut self.subject.bare, &mut self.subject.current] {
-            cluster.backup = merged(&cluster.backup, patch);
+            cluster.backup = patched_spec(&cluster.backup, patch);
         }
         self
     }
 
-    /// Returns the case with the backup block merged with a patch where the overlay is in effect.
-    pub(super) fn overlay(mut self, patch: &str) -> Self {
-        self.subject.current.backup = merged(&self.subject.current.backup, patch);
+    /// Patches `spec.backup` only in the cluster with the overlay, as if someone had edited the overlay.
+    pub(super) fn patch_overlay(mut self, patch: &str) -> Self {
+        self.subject.current.backup = patched_spec(&self.subject.current.backup, patch);
         self
     }
 
-    /// Returns the case with another target.
-    pub(super) fn target(mut self, name: &str, entry: &str) -> Self {
-        self.subject.target = Some(target(name, entry));
+    pub(super) fn with_target(mut self, name: &str, entry: &str) -> Self {
+        self.subject.target = Some(parse_target(name, entry));
         self
     }
 
-    /// Returns the case planned by the rules of an operator.
-    pub(super) fn operator(mut self, version: &str) -> Self {
+    /// Sets the operator version and the `crVersion`.
+    pub(super) fn with_operator(mut self, version: &str) -> Self {
         self.subject.rules = rules(version);
         self
     }
 
-    /// Returns the case with something else asked for.
-    pub(super) fn ask(mut self, change: impl FnOnce(&mut Request)) -> Self {
+    pub(super) fn with_request(mut self, change: impl FnOnce(&mut Request)) -> Self {
         change(&mut self.request);
         self
     }
 
-    /// Returns the case with something else known of the cluster.
-    pub(super) fn know(mut self, change: impl FnOnce(&mut Subject)) -> Self {
+    pub(super) fn with_subject(mut self, change: impl FnOnce(&mut Subject)) -> Self {
         change(&mut self.subject);
         self
     }
 
-    /// Returns the first cluster under another name, its backup block merged with a patch.
-    pub(super) fn twin(&self, name: &str, patch: &str) -> Cluster {
-        let mut twin = self.subject.bare.clone();
-        name.clone_into(&mut twin.id.name);
-        twin.backup = merged(&twin.backup, patch);
-        twin
+    /// Returns a copy of the cluster with another name and a patched `spec.backup`.
+    pub(super) fn copy_cluster(&self, name: &str, patch: &str) -> Cluster {
+        let mut copy = self.subject.bare.clone();
+        name.clone_into(&mut copy.id.name);
+        copy.backup = patched_spec(&copy.backup, patch);
+        copy
     }
 
-    /// Returns the case with such a twin outside the set.
-    pub(super) fn beside(mut self, name: &str, patch: &str) -> Self {
-        self.others.push(self.twin(name, patch));
+    /// Adds a copy of the cluster to the repository, without planning it.
+    pub(super) fn with_other_cluster(mut self, name: &str, patch: &str) -> Self {
+        self.others.push(self.copy_cluster(name, patch));
         self
     }
 
     /// Returns the plan of the first cluster.
     pub(super) fn plan(&self) -> ClusterPlan {
-        let subjects: Vec<Subject> = std::iter::once(&self.subject).chain(&self.set).cloned().collect();
+        let subjects: Vec<Subject> = std::iter::once(&self.subject).chain(&self.more_subjects).cloned().collect();
         plan(&self.request, subjects, &self.others).clusters.remove(0)
     }
 
-    /// Returns the findings of an id, a line each: level, fact, hint.
+    /// Formats the findings with this id as `LEVEL: MESSAGE`, each followed by its hint.
     pub(super) fn findings(&self, id: &str) -> String {
         let findings = self.plan().findings.into_iter().filter(|finding| finding.id == id);
-        let line = findings.map(|found| {
-            let hint = found.hint.map(|hint| format!("\n  hint: {hint}")).unwrap_or_default();
-            format!("{}: {}{hint}", found.level.word(), found.fact)
+        let lines = findings.map(|finding| {
+            let hint = finding.hint.map(|hint| format!("\n  hint: {hint}")).unwrap_or_default();
+            format!("{}: {}{hint}", finding.level.word(), finding.fact)
         });
-        line.collect::<Vec<_>>().join("\n")
+        lines.collect::<Vec<_>>().join("\n")
     }
 
-    /// Asserts what the guard of an id says.
+    /// Asserts the output of [`Self::findings`]. An empty string means that there is no finding with this id.
     #[track_caller]
-    pub(super) fn says(&self, id: &str, text: &str) {
-        assert_eq!(self.findings(id), text, "{:#?}", self.plan().findings);
+    pub(super) fn assert_findings(&self, id: &str, expected: &str) {
+        assert_eq!(self.findings(id), expected, "{:#?}", self.plan().findings);
     }
 }
 
-/// Reads a cluster.
-fn cluster(text: &str) -> Cluster {
+fn parse_cluster(text: &str) -> Cluster {
     let object = Object::new(yaml::documents(text).unwrap().remove(0));
     Cluster::read(&RepoPath::parse("prod").unwrap(), &object, None).unwrap().unwrap()
 }
 
-/// Reads a target.
-fn target(name: &str, entry: &str) -> Target {
+fn parse_target(name: &str, entry: &str) -> Target {
     yaml::parse::<TargetEntry>(entry).unwrap().target(name, WrittenAs::Fields).unwrap()
 }
 
-/// Returns the rules of an operator that is given, and of the same crVersion.
+/// Returns the rules for an operator and a `crVersion` that both have this version.
 pub(super) fn rules(version: &str) -> Rules {
     let version = Version::parse(version).unwrap();
     Rules::new(Some(version), Some(version)).unwrap()
 }
 
-/// Returns a backup block merged with a patch in YAML.
-fn merged(backup: &Backup, patch: &str) -> Backup {
+fn patched_spec(backup: &Backup, patch: &str) -> Backup {
     let mut value = backup.value.clone();
-    merge(&mut value, yaml::documents(patch).unwrap().remove(0));
+    apply_merge_patch(&mut value, yaml::documents(patch).unwrap().remove(0));
     Backup::read(&value).unwrap()
 }
 
-/// Merges a value into another as RFC 7396 says: null takes away, lists are replaced.
-fn merge(value: &mut Value, patch: Value) {
+/// Applies a JSON merge patch (RFC 7396): null removes a field, and lists are replaced.
+fn apply_merge_patch(value: &mut Value, patch: Value) {
     let Value::Object(fields) = patch else {
         *value = patch;
         return;
@@ -249,7 +246,7 @@ fn merge(value: &mut Value, patch: Value) {
     for (name, patch) in fields {
         match patch {
             Value::Null => drop(value.as_object_mut().unwrap().remove(&name)),
-            patch => merge(&mut value[name], patch),
+            patch => apply_merge_patch(&mut value[name], patch),
         }
     }
 }

@@ -1,16 +1,29 @@
-//! Every id that the room can produce has a test.
+//! Scans the source of the `plan` module to check that every finding id has a test.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-/// What stands before an id in the sources.
-const BEFORE: [&str; 7] =
-    ["Finding::of(", "Finding::refuse(", "Finding::warn(", "Finding::note(", "id: ", "add(", "let id = "];
+/// The source text that precedes a finding id.
+const ID_PREFIXES: &[&str] = &[
+    "Finding::of(",
+    "Finding::new(",
+    "Finding::refuse(",
+    "Finding::warn(",
+    "Finding::note(",
+    "id: ",
+    "add(",
+    "let id = ",
+];
 
-/// Returns the files of the room, those of tests apart.
-fn sources() -> (Vec<String>, Vec<String>) {
+/// The contents of the module's files.
+struct PlanSources {
+    product: Vec<String>,
+    tests: Vec<String>,
+}
+
+fn read_sources() -> PlanSources {
     let mut folders = vec![PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/src/plan"))];
-    let mut room = Vec::new();
+    let mut product = Vec::new();
     let mut tests = Vec::new();
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(&folder).unwrap() {
@@ -18,48 +31,47 @@ fn sources() -> (Vec<String>, Vec<String>) {
             let is_test = path.components().any(|part| part.as_os_str() == "tests");
             match path.is_dir() {
                 true => folders.push(path),
-                false if is_test => tests.push(read(&path)),
-                false => room.push(read(&path)),
+                false if is_test => tests.push(read_without_unit_tests(&path)),
+                false => product.push(read_without_unit_tests(&path)),
             }
         }
     }
-    (room, tests)
+    PlanSources { product, tests }
 }
 
-/// Returns a file without its tests.
-fn read(path: &Path) -> String {
+fn read_without_unit_tests(path: &Path) -> String {
     let text = std::fs::read_to_string(path).unwrap();
     text.split("#[cfg(test)]\nmod tests {").next().unwrap().to_owned()
 }
 
-/// Returns the first word in quotes right behind a place in a text.
-fn quoted(text: &str) -> Option<&str> {
+/// Returns the content of the string literal at the start of `text`.
+fn leading_literal(text: &str) -> Option<&str> {
     text.trim_start().strip_prefix('"')?.split('"').next()
 }
 
-/// Returns the ids in a source.
-fn ids(source: &str) -> impl Iterator<Item = &str> {
-    let places = BEFORE.iter().flat_map(|before| source.match_indices(before));
-    places.filter_map(|(at, before)| quoted(&source[at + before.len()..]))
+fn finding_ids(source: &str) -> impl Iterator<Item = &str> {
+    let matches = ID_PREFIXES.iter().flat_map(|prefix| source.match_indices(prefix));
+    matches.filter_map(|(start, prefix)| leading_literal(&source[start + prefix.len()..]))
 }
 
 #[test]
 fn every_id_has_a_test() {
-    let (room, tests) = sources();
-    let ids: BTreeSet<&str> = room.iter().flat_map(|source| ids(source)).collect();
+    let PlanSources { product, tests } = read_sources();
+    let ids: BTreeSet<&str> = product.iter().flat_map(|source| finding_ids(source)).collect();
     assert!(ids.len() > 50, "the sources are read wrongly: {ids:?}");
+
     let is_tested = |id: &&&str| tests.iter().any(|test| test.contains(&format!("\"{id}\"")));
     let untested: Vec<_> = ids.iter().filter(|id| !is_tested(id)).collect();
     assert!(untested.is_empty(), "no test in core/src/plan/tests triggers {untested:?}");
 }
 
 #[test]
-fn no_finding_is_made_with_an_id_that_cannot_be_read_here() {
-    for source in sources().0 {
-        for (at, _) in source.match_indices("Finding::") {
-            let Some((_, rest)) = source[at..].split_once('(').filter(|(name, _)| name.len() < 20) else { continue };
-            let is_known = quoted(rest).is_some() || rest.starts_with("id,");
-            assert!(is_known, "{}", &rest[..60.min(rest.len())]);
+fn every_finding_has_an_id_that_the_scan_can_see() {
+    for source in read_sources().product {
+        for (start, _) in source.match_indices("Finding::") {
+            let Some((_, rest)) = source[start..].split_once('(').filter(|(name, _)| name.len() < 20) else { continue };
+            let is_scannable = leading_literal(rest).is_some() || rest.starts_with("id,");
+            assert!(is_scannable, "{}", &rest[..60.min(rest.len())]);
         }
     }
 }

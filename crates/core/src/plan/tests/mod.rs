@@ -1,17 +1,17 @@
-//! Every guard, triggered: the level, the fact and the hint as a person reads them.
+//! Tests that trigger each finding of a plan, and check its level, message and hint.
 
 mod cleanup;
 mod cluster;
 mod failback;
 mod fixture;
 mod ids;
-mod name_shared;
 mod operator;
 mod pitr;
-mod place;
 mod repository;
 mod resume;
 mod schedule;
-mod site_shared;
+mod shared_names;
+mod shared_root;
 mod stage;
+mod storage;
 mod volume;

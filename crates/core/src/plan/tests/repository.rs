@@ -1,13 +1,13 @@
-//! The repository: Secrets under the names written, controllers that change the build.
+//! Tests of the guards for missing Secrets and for controller settings that interfere with a change.
 
-use super::fixture::Case;
+use super::fixture::PlanCase;
 use crate::discovery::{Controller, Owner, Transform, TransformEffect};
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 use crate::plan::Subject;
 
-/// A case that Flux deploys, in a way of its own.
-fn deployed(change: impl FnOnce(&mut Owner)) -> Case {
+/// Returns a failover of a cluster that a Flux Kustomization deploys. `change` adjusts that Kustomization.
+fn deployed_by_flux(change: impl FnOnce(&mut Owner)) -> PlanCase {
     let mut owner = Owner {
         controller: Controller::Flux,
         object: "Kustomization flux-system/pxc".to_owned(),
@@ -19,16 +19,18 @@ fn deployed(change: impl FnOnce(&mut Owner)) -> Case {
         suspended: None,
     };
     change(&mut owner);
-    Case::failover().know(|subject| subject.owners.push(owner))
+    PlanCase::failover().with_subject(|subject| subject.owners.push(owner))
 }
 
 #[test]
-fn says_what_is_known_of_the_secret() {
-    Case::failover()
-        .says("secret-declared", "note: assuming that Secret `b-keys` exists: no access to the cluster to check it");
+fn reports_a_secret_that_is_not_in_git() {
+    PlanCase::failover().assert_findings(
+        "secret-declared",
+        "note: assuming that Secret `b-keys` exists: no access to the cluster to check it",
+    );
     let produced = |subject: &mut Subject| subject.secrets.extend(["b-keys".to_owned()]);
-    Case::failover().know(produced).says("secret-declared", "");
-    Case::listed().says(
+    PlanCase::failover().with_subject(produced).assert_findings("secret-declared", "");
+    PlanCase::listed().assert_findings(
         "secret-unknown",
         "warn: Secret `archive-keys` of this storage is neither in Git nor in leeward.yaml\n  hint: add this storage as a target to leeward.yaml",
     );
@@ -37,7 +39,7 @@ fn says_what_is_known_of_the_secret() {
 #[test]
 fn refuses_a_secret_that_is_built_under_another_name() {
     let renamed = ("b-keys".to_owned(), "prod-b-keys".to_owned());
-    Case::failover().know(|subject| subject.renamed_secrets.push(renamed)).says(
+    PlanCase::failover().with_subject(|subject| subject.renamed_secrets.push(renamed)).assert_findings(
         "secret-renamed",
         "refuse: the build renames Secret `b-keys` to `prod-b-keys`, so the cluster would not find it\n  hint: credentialsSecret: prod-b-keys",
     );
@@ -45,16 +47,16 @@ fn refuses_a_secret_that_is_built_under_another_name() {
 
 #[test]
 fn warns_about_a_secret_in_another_namespace() {
-    let there = ("b-keys".to_owned(), "vault".to_owned());
-    Case::failover().know(|subject| subject.foreign_secrets.push(there)).says(
+    let foreign = ("b-keys".to_owned(), "vault".to_owned());
+    PlanCase::failover().with_subject(|subject| subject.foreign_secrets.push(foreign)).assert_findings(
         "secret-elsewhere",
         "warn: the build puts Secret `b-keys` into namespace `vault`, not into the cluster's\n  hint: namespace: pxc-a",
     );
 }
 
 #[test]
-fn judges_what_the_controller_does_after_the_build() {
-    for (effect, text) in [
+fn reports_controller_changes_after_the_build() {
+    for (effect, expected) in [
         (
             TransformEffect::BackupBlock,
             "refuse: `spec.patches[0]` of Flux `Kustomization flux-system/pxc` in `flux/pxc.yaml` changes the backup settings after the build\n  hint: move the patch into the repository",
@@ -71,32 +73,32 @@ fn judges_what_the_controller_does_after_the_build() {
         ),
     ] {
         let transform = Transform { field: "spec.patches[0]".to_owned(), effect };
-        deployed(|owner| owner.transforms.push(transform)).says("controller-transform", text);
+        deployed_by_flux(|owner| owner.transforms.push(transform)).assert_findings("controller-transform", expected);
     }
 }
 
 #[test]
-fn warns_about_a_controller_that_waits() {
-    deployed(|owner| owner.suspended = Some("spec.suspend: true".to_owned())).says(
+fn warns_about_a_suspended_controller() {
+    deployed_by_flux(|owner| owner.suspended = Some("spec.suspend: true".to_owned())).assert_findings(
         "controller-suspended",
         "warn: Flux `Kustomization flux-system/pxc` will not apply a merged change by itself: spec.suspend: true",
     );
 }
 
 #[test]
-fn refuses_a_variable_in_what_is_written_alone() {
+fn refuses_a_flux_variable_only_in_newly_written_values() {
     let substitutes = |owner: &mut Owner| owner.substitutes = Some(Substitution::default());
     let copied = "storages: {minio-a: {nodeSelector: {zone: '${ZONE}'}}}";
-    deployed(substitutes).base(copied).says(
+    deployed_by_flux(substitutes).patch_manifest(copied).assert_findings(
         "substitution",
         "refuse: a new value contains `${ZONE}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
     );
     let kept = "schedule: [{name: daily, schedule: '${CRON}', storageName: minio-a}]";
-    deployed(substitutes).base(kept).says("substitution", "");
+    deployed_by_flux(substitutes).patch_manifest(kept).assert_findings("substitution", "");
     let name = "schedule: [{name: '${NAME}', schedule: 0 0 * * *, storageName: minio-a}]";
-    deployed(substitutes).base(name).says(
+    deployed_by_flux(substitutes).patch_manifest(name).assert_findings(
         "substitution",
         "refuse: a new value contains `${NAME}`, which Flux `Kustomization flux-system/pxc` replaces\n  hint: kustomize.toolkit.fluxcd.io/substitute: disabled",
     );
-    Case::failover().base(copied).says("substitution", "");
+    PlanCase::failover().patch_manifest(copied).assert_findings("substitution", "");
 }

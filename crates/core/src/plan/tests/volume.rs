@@ -1,30 +1,30 @@
-//! Filesystem storages: claims that the operator cannot use, and room.
+//! Tests of the guards for filesystem storages: volume claims and capacity.
 
-use super::fixture::Case;
+use super::fixture::PlanCase;
 
-/// A case with a further filesystem storage, scheduled or not.
-fn beside(volume: &str, is_scheduled: bool) -> Case {
-    let case = Case::failover().base(&format!("storages: {{local: {{type: filesystem{volume}}}}}"));
+/// Returns a failover of a cluster that also has the filesystem storage `local`. `volume` is appended to its YAML.
+fn with_local_storage(volume: &str, is_scheduled: bool) -> PlanCase {
+    let case = PlanCase::failover().patch_manifest(&format!("storages: {{local: {{type: filesystem{volume}}}}}"));
     let schedule = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: local, \
         schedule: 1 1 * * *, storageName: local}]";
-    if is_scheduled { case.base(schedule) } else { case }
+    if is_scheduled { case.patch_manifest(schedule) } else { case }
 }
 
 #[test]
 fn warns_about_volumes_that_the_operator_cannot_make() {
-    beside("", false).says(
+    with_local_storage("", false).assert_findings(
         "volume-unusable",
         "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
     );
-    beside(", volume: {hostPath: {path: /backup}}", true).says(
+    with_local_storage(", volume: {hostPath: {path: /backup}}", true).assert_findings(
         "volume-unusable",
         "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
     );
-    beside(", volume: {emptyDir: {}}", true).says(
+    with_local_storage(", volume: {emptyDir: {}}", true).assert_findings(
         "volume-unusable",
         "warn: storage `local` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.local.volume.persistentVolumeClaim",
     );
-    beside(", volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce]}}", true).says(
+    with_local_storage(", volume: {persistentVolumeClaim: {accessModes: [ReadWriteOnce]}}", true).assert_findings(
         "volume-unusable",
         "warn: storage `local` has a claim without `resources.requests.storage`\n  \
         hint: storages.local.volume.persistentVolumeClaim",
@@ -32,33 +32,34 @@ fn warns_about_volumes_that_the_operator_cannot_make() {
 }
 
 #[test]
-fn access_modes_are_left_out_of_unscheduled_claims_alone() {
+fn only_an_unscheduled_storage_needs_access_modes() {
     let claim = ", volume: {persistentVolumeClaim: {resources: {requests: {storage: 1Gi}}}}";
-    beside(claim, false).says(
+    with_local_storage(claim, false).assert_findings(
         "volume-unusable",
         "warn: storage `local` has a claim without `accessModes`: the operator sets them only for storages of schedules\n  hint: storages.local.volume.persistentVolumeClaim",
     );
-    beside(claim, true).says("volume-unusable", "");
+    with_local_storage(claim, true).assert_findings("volume-unusable", "");
 }
 
 #[test]
 fn refuses_a_listed_volume_that_the_operator_cannot_make() {
-    let case = Case::buffer().base("storages: {archive: {type: filesystem, s3: null, volume: {hostPath: {path: /b}}}}");
-    case.know(|subject| subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()))).says(
+    let case = PlanCase::buffer()
+        .patch_manifest("storages: {archive: {type: filesystem, s3: null, volume: {hostPath: {path: /b}}}}");
+    case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("archive".to_owned()))).assert_findings(
         "volume-unusable",
         "refuse: storage `archive` has no `volume.persistentVolumeClaim`: anything else crashes the operator\n  hint: storages.archive.volume.persistentVolumeClaim",
     );
 }
 
 #[test]
-fn says_how_much_room_a_buffer_takes() {
-    let case = Case::buffer();
-    case.says("buffer-capacity", "");
-    case.clone().target("nas", "{type: filesystem, size: 10Gi}").says(
+fn reports_the_capacity_that_a_buffer_needs() {
+    let case = PlanCase::buffer();
+    case.assert_findings("buffer-capacity", "");
+    case.clone().with_target("nas", "{type: filesystem, size: 10Gi}").assert_findings(
         "buffer-capacity",
         "note: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed backup",
     );
-    case.target("nas", "{type: filesystem, size: 10Gi, quota: 20Gi}").says(
+    case.with_target("nas", "{type: filesystem, size: 10Gi, quota: 20Gi}").assert_findings(
         "buffer-capacity",
         "refuse: `nas` needs up to 3 volumes of 10Gi, 30 GiB, and one more for each failed backup: that exceeds the quota of 20Gi\n  hint: --retention 1",
     );
@@ -66,27 +67,27 @@ fn says_how_much_room_a_buffer_takes() {
 
 #[test]
 fn refuses_clusters_that_fit_alone_and_not_together() {
-    let mut case = Case::buffer().target("nas", "{type: filesystem, size: 10Gi, quota: 50Gi}");
-    case.says("buffer-capacity", "");
+    let mut case = PlanCase::buffer().with_target("nas", "{type: filesystem, size: 10Gi, quota: 50Gi}");
+    case.assert_findings("buffer-capacity", "");
     let mut second = case.subject.clone();
-    second.bare = case.twin("cluster2", "{}");
-    case.set.push(second);
-    case.says(
+    second.bare = case.copy_cluster("cluster2", "{}");
+    case.more_subjects.push(second);
+    case.assert_findings(
         "buffer-capacity",
         "refuse: `nas` needs up to 60 GiB for 2 clusters: that exceeds the quota of 50Gi\n  hint: --retention 1",
     );
 }
 
 #[test]
-fn warns_about_a_buffer_that_grows_for_ever() {
+fn warns_about_a_buffer_without_retention() {
     let nas = "{type: filesystem, volume: {persistentVolumeClaim: {accessModes: [ReadWriteMany], \
         resources: {requests: {storage: 1Gi}}}}}";
     let base = format!(
         "{{storages: {{nas: {nas}}}, schedule: [{{name: daily, schedule: 0 0 * * *, storageName: \
             minio-a}}, {{name: local, schedule: 1 1 * * *, storageName: nas}}]}}"
     );
-    let case = Case::buffer().base(&base);
-    case.know(|subject| subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))).says(
+    let case = PlanCase::buffer().patch_manifest(&base);
+    case.with_subject(|subject| subject.target = Some(crate::model::target::Target::Listed("nas".to_owned()))).assert_findings(
         "buffer-unbounded",
         "warn: a schedule on `nas` never deletes a backup, and each one takes a volume of 1Gi\n  hint: --retention 2",
     );

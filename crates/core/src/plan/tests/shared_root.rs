@@ -1,13 +1,13 @@
-//! One root that several sites deploy.
+//! Tests of the guard for a root that several sites deploy.
 
-use super::fixture::Case;
+use super::fixture::PlanCase;
 use crate::model::finding::Level;
 use crate::model::incident::Stage;
 use crate::plan::{Instance, check_instances};
 
 #[test]
 fn two_sites_may_leave_a_shared_location_but_not_enter_it() {
-    let plan = Case::failover().plan();
+    let plan = PlanCase::failover().plan();
     let sites = ["eu", "us"].map(|site| Instance {
         description: site.to_owned(),
         backup: plan.cluster.backup.clone(),

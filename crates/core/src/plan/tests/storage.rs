@@ -1,12 +1,12 @@
-//! Places: entries that the operator reads otherwise than written, and places that two write to.
+//! Tests of the guards for storage settings, shared locations and targets that have failed before.
 
-use super::fixture::{Case, rules};
+use super::fixture::{PlanCase, rules};
 use crate::model::target::Target;
 use crate::plan::{LeftStorage, Returned, Scope};
 
 #[test]
 fn refuses_a_listed_storage_without_a_bucket() {
-    Case::listed().base("storages: {archive: {s3: {bucket: ''}}}").says(
+    PlanCase::listed().patch_manifest("storages: {archive: {s3: {bucket: ''}}}").assert_findings(
         "bucket-empty",
         "refuse: storage `archive` has no bucket: the operator writes the backup into the pod and reports success\n  hint: storages.archive.s3.bucket",
     );
@@ -14,24 +14,24 @@ fn refuses_a_listed_storage_without_a_bucket() {
 
 #[test]
 fn refuses_another_storage_without_a_bucket() {
-    Case::failover().base("storages: {archive: {s3: {bucket: /}}}").says(
+    PlanCase::failover().patch_manifest("storages: {archive: {s3: {bucket: /}}}").assert_findings(
         "bucket-empty",
         "refuse: storage `archive` has no bucket below `s3`, and backups would still go there\n  hint: storages.archive.s3.bucket",
     );
 }
 
 #[test]
-fn judges_endpoints_by_whether_the_recovery_depends_on_them() {
-    Case::listed().base("storages: {archive: {s3: {endpointUrl: 'c:9000'}}}").says(
+fn an_invalid_endpoint_is_refused_only_on_the_target() {
+    PlanCase::listed().patch_manifest("storages: {archive: {s3: {endpointUrl: 'c:9000'}}}").assert_findings(
         "endpoint-unusable",
         "refuse: endpoint `c:9000` of storage `archive` has no scheme: the operator would use plain http\n  hint: storages.archive.s3.endpointUrl",
     );
-    Case::failover().base("storages: {archive: {s3: {endpointUrl: 'https://c:9000/archive'}}}").says(
+    PlanCase::failover().patch_manifest("storages: {archive: {s3: {endpointUrl: 'https://c:9000/archive'}}}").assert_findings(
         "endpoint-unusable",
         "warn: endpoint `https://c:9000/archive` of storage `archive` has a path: bucket and prefix have fields of their own\n  hint: storages.archive.s3.endpointUrl",
     );
     let with_key = "storages: {archive: {s3: {endpointUrl: 'https://key:sesame@c:9000'}}}";
-    Case::listed().base(with_key).says(
+    PlanCase::listed().patch_manifest(with_key).assert_findings(
         "endpoint-unusable",
         "refuse: endpoint `https://***@c:9000` of storage `archive` contains a user or password, which would be committed\n  hint: storages.archive.s3.endpointUrl",
     );
@@ -39,29 +39,29 @@ fn judges_endpoints_by_whether_the_recovery_depends_on_them() {
 
 #[test]
 fn refuses_a_prefix_with_a_leading_slash() {
-    Case::listed().base("{storages: {archive: {s3: {prefix: /c1}}}, pitr: {enabled: false}}").says(
+    PlanCase::listed().patch_manifest("{storages: {archive: {s3: {prefix: /c1}}}, pitr: {enabled: false}}").assert_findings(
         "prefix-slash",
         "refuse: the prefix of storage `archive` starts with a slash: the backup is not written where the operator records it\n  hint: storages.archive.s3.prefix",
     );
 }
 
 #[test]
-fn says_who_can_read_backups_on_the_way() {
-    Case::failover().base("storages: {archive: {verifyTLS: false}}").says(
+fn warns_about_disabled_tls_verification() {
+    PlanCase::failover().patch_manifest("storages: {archive: {verifyTLS: false}}").assert_findings(
         "tls-unverified",
         "warn: storage `archive` does not verify certificates: others on the network can read and change backups\n  hint: ca: {secret: NAME, key: ca.crt}",
     );
 }
 
 #[test]
-fn refuses_the_place_that_failed_as_target() {
+fn refuses_a_target_on_the_failed_endpoint() {
     let same = "{type: s3, endpoint: 'https://A:9000', bucket: other, credentialsSecret: b-keys}";
-    Case::failover().target("minio-b", same).says(
+    PlanCase::failover().with_target("minio-b", same).assert_findings(
         "target-is-failed-place",
         "refuse: target `minio-b` is on `a:9000`, the failed endpoint\n  hint: choose a target on another endpoint",
     );
     let itself = Target::Listed("minio-a".to_owned());
-    Case::failover().know(|subject| subject.target = Some(itself)).says(
+    PlanCase::failover().with_subject(|subject| subject.target = Some(itself)).assert_findings(
         "target-is-failed-place",
         "refuse: target `minio-a` is on `a:9000`, the failed endpoint\n  hint: choose a target on another endpoint",
     );
@@ -70,28 +70,28 @@ fn refuses_the_place_that_failed_as_target() {
 #[test]
 fn refuses_fields_that_the_operator_drops() {
     let ca = "{type: s3, endpoint: 'https://b', bucket: dr, credentialsSecret: k, ca: {secret: ca, key: ca.crt}}";
-    Case::failover().target("minio-b", ca).operator("1.18.0").says(
+    PlanCase::failover().with_target("minio-b", ca).with_operator("1.18.0").assert_findings(
         "ca-dropped",
         "refuse: `caBundle` of storage `minio-b` has no effect: operator 1.18.0 ignores it\n  hint: verifyTLS: false until the operator is 1.19",
     );
-    Case::failover().target("minio-b", ca).operator("1.19.0").says("ca-dropped", "");
-    let behind = |subject: &mut crate::plan::Subject| subject.rules.cr = rules("1.18.0").cr;
-    Case::failover().target("minio-b", ca).know(behind).says(
+    PlanCase::failover().with_target("minio-b", ca).with_operator("1.19.0").assert_findings("ca-dropped", "");
+    let older_cr_version = |subject: &mut crate::plan::Subject| subject.rules.cr = rules("1.18.0").cr;
+    PlanCase::failover().with_target("minio-b", ca).with_subject(older_cr_version).assert_findings(
         "ca-dropped",
         "refuse: `caBundle` of storage `minio-b` has no effect: crVersion 1.18.0 ignores it\n  hint: verifyTLS: false until crVersion is 1.19",
     );
     let untrusted = "{type: s3, endpoint: 'https://b', bucket: dr, credentialsSecret: k, verifyTLS: false}";
-    Case::failover().target("minio-b", untrusted).operator("1.10.0").says(
+    PlanCase::failover().with_target("minio-b", untrusted).with_operator("1.10.0").assert_findings(
         "field-dropped",
         "refuse: `verifyTLS` of storage `minio-b` has no effect: operator 1.10.0 ignores it\n  hint: choose a target with a public certificate",
     );
-    let case =
-        Case::listed().base("{storages: {archive: {s3: {prefix: c1, forcePathStyle: true}}}, pitr: {enabled: false}}");
-    case.clone().operator("1.19.1").says(
+    let case = PlanCase::listed()
+        .patch_manifest("{storages: {archive: {s3: {prefix: c1, forcePathStyle: true}}}, pitr: {enabled: false}}");
+    case.clone().with_operator("1.19.1").assert_findings(
         "prefix-dropped",
         "refuse: `prefix` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: bucket: BUCKET/PREFIX",
     );
-    case.operator("1.19.1").says(
+    case.with_operator("1.19.1").assert_findings(
         "field-dropped",
         "refuse: `forcePathStyle` of storage `archive` has no effect: operator 1.19.1 ignores it\n  hint: leave out forcePathStyle",
     );
@@ -102,7 +102,7 @@ fn writes_no_field_that_the_operator_does_not_know() {
     let options =
         "storages: {minio-a: {nodeSelector: {a: b}, containerOptions: {env: []}, topologySpreadConstraints: [{}]}}";
     let written = |version: &str| {
-        let storages = Case::failover().base(options).operator(version).plan().desired.storages;
+        let storages = PlanCase::failover().patch_manifest(options).with_operator(version).plan().desired.storages;
         let fields = storages["minio-b"].value.as_object().unwrap().keys().cloned();
         fields.collect::<Vec<_>>().join(" ")
     };
@@ -112,120 +112,124 @@ fn writes_no_field_that_the_operator_does_not_know() {
 }
 
 #[test]
-fn warns_about_a_place_without_a_region() {
+fn warns_about_a_target_without_a_region() {
     let target = "{type: s3, endpoint: 'https://b:9000', bucket: dr, credentialsSecret: k}";
-    Case::failover().target("minio-b", target).says(
+    PlanCase::failover().with_target("minio-b", target).assert_findings(
         "region-missing",
         "warn: target `minio-b` has no region, so `us-east-1` is written: only some servers take any\n  hint: region: us-east-1",
     );
-    Case::failover().says("region-missing", "");
+    PlanCase::failover().assert_findings("region-missing", "");
 }
 
 #[test]
-fn says_what_was_copied_and_whether_it_holds_a_secret() {
+fn reports_copied_container_options_and_secrets_in_them() {
     let options = "storages: {minio-a: {containerOptions: {env: [{name: TOKEN, value: sesame}, {name: A, \
         value: b}]}}}";
-    Case::failover()
-        .base(options)
-        .says("container-options-copied", "note: `containerOptions` of `minio-b` are copied from the failed storage");
-    Case::failover().base(options).says(
+    PlanCase::failover().patch_manifest(options).assert_findings(
+        "container-options-copied",
+        "note: `containerOptions` of `minio-b` are copied from the failed storage",
+    );
+    PlanCase::failover().patch_manifest(options).assert_findings(
         "secret-in-git",
         "warn: `containerOptions` of `minio-b` may contain a secret, which would be copied as it is\n  hint: valueFrom: {secretKeyRef: {name: SECRET, key: KEY}}",
     );
-    let named = "storages: {minio-a: {containerOptions: {env: [{name: VERIFY_TLS, value: 'false'}]}}}";
-    Case::failover().base(named).says("secret-in-git", "");
+    let harmless = "storages: {minio-a: {containerOptions: {env: [{name: VERIFY_TLS, value: 'false'}]}}}";
+    PlanCase::failover().patch_manifest(harmless).assert_findings("secret-in-git", "");
 }
 
 #[test]
-fn refuses_a_writer_without_a_storage() {
+fn refuses_a_reference_to_a_missing_storage() {
     let lost = "{name: lost, schedule: 1 1 * * *, storageName: gone}";
     let base = format!("schedule: [{{name: daily, schedule: 0 0 * * *, storageName: minio-a}}, {lost}]");
-    Case::failover().base(&base).says(
+    PlanCase::failover().patch_manifest(&base).assert_findings(
         "storage-dangling",
         "refuse: schedule `lost` uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
     );
-    let case = Case::failover().base("pitr: {storageName: gone}");
-    case.says(
+    let case = PlanCase::failover().patch_manifest("pitr: {storageName: gone}");
+    case.assert_findings(
         "storage-dangling",
         "refuse: point-in-time recovery uses storage `gone`, which the cluster does not have\n  hint: storages.gone",
     );
 }
 
 #[test]
-fn refuses_a_place_that_another_cluster_writes_to() {
+fn refuses_a_location_that_another_cluster_writes_to() {
     let other = "storages: {mine: {type: s3, s3: {bucket: dr/prod/cluster1, endpointUrl: 'https://b:9000'}}}";
     let schedule = "schedule: [{name: nightly, schedule: 7 7 * * *, storageName: mine}]";
-    let case = Case::failover().beside("cluster2", &format!("{{{other}, {schedule}, pitr: {{enabled: false}}}}"));
-    case.says(
+    let case = PlanCase::failover()
+        .with_other_cluster("cluster2", &format!("{{{other}, {schedule}, pitr: {{enabled: false}}}}"));
+    case.assert_findings(
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `nightly` of pxc-a/cluster2, of two clusters, write to the same place `b:9000/dr/prod/cluster1` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
 
 #[test]
-fn warns_where_the_base_shares_a_place_already() {
-    let case = Case::failover().beside(
+fn warns_about_an_already_shared_location() {
+    let case = PlanCase::failover().with_other_cluster(
         "cluster2",
         "{schedule: [{name: monthly, schedule: 7 7 * * *, storageName: archive}], pitr: {enabled: false}}",
     );
-    case.says(
+    case.assert_findings(
         "place-shared",
         "warn: schedule `monthly` of pxc-a/cluster1 and schedule `monthly` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
 
 #[test]
-fn refuses_a_listed_storage_that_two_clusters_of_the_set_would_share() {
-    let mut case = Case::listed().base("pitr: {enabled: false}");
+fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
+    let mut case = PlanCase::listed().patch_manifest("pitr: {enabled: false}");
     let mut second = case.subject.clone();
-    second.bare = case.twin(
+    second.bare = case.copy_cluster(
         "cluster2",
         "{storages: {archive: {s3: {bucket: archive}}}, schedule: [{name: daily, schedule: 5 5 * * \
         *, storageName: minio-a}]}",
     );
     second.current = second.bare.clone();
-    case.set.push(second);
-    case.says(
+    case.more_subjects.push(second);
+    case.assert_findings(
         "place-shared",
         "refuse: schedule `daily-inc1` of pxc-a/cluster1 and schedule `daily-inc1` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix\nrefuse: schedule `monthly` of pxc-a/cluster1 and schedule `daily-inc1` of pxc-a/cluster2, of two clusters, write to the same place `c:9000/archive` and can overwrite each other\n  hint: add a target to leeward.yaml: there, each cluster gets its own prefix",
     );
 }
 
 #[test]
-fn gives_schedules_that_meet_on_a_listed_storage_places_of_their_own() {
-    let meeting = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: monthly, \
+fn coinciding_schedules_get_separate_locations_on_a_listed_storage() {
+    let coinciding = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: monthly, \
         schedule: 0 0 1 * *, storageName: archive}]";
-    let case = Case::listed().base(meeting).ask(|request| request.scope = Scope::Endpoint);
-    case.says("place-shared", "");
+    let case = PlanCase::listed().patch_manifest(coinciding).with_request(|request| request.scope = Scope::Endpoint);
+    case.assert_findings("place-shared", "");
     assert_eq!(case.plan().desired.schedules[0].storage, "archive-daily");
 }
 
-/// Returns a storage at the place of the usual target that an incident left.
-fn left(bucket: Option<&str>, returned: Returned) -> LeftStorage {
+/// Returns a storage on the default target's endpoint that failed in another incident.
+fn failed_target(bucket: Option<&str>, returned: Returned) -> LeftStorage {
     let bucket = bucket.map(str::to_owned);
     LeftStorage { endpoint: "b:9000".to_owned(), bucket, incident: "b-1120".to_owned(), returned }
 }
 
 #[test]
-fn refuses_a_storage_that_an_open_incident_left_until_a_backup_succeeded_there() {
-    let known = |left: LeftStorage| Case::failover().know(|subject| subject.left = vec![left]);
+fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
+    let with_failure = |failed: LeftStorage| PlanCase::failover().with_subject(|subject| subject.left = vec![failed]);
     let refusal = "refuse: `b:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
     for bucket in [Some("dr"), None] {
-        known(left(bucket, Returned::Unproven)).says("target-failed-before", refusal);
+        with_failure(failed_target(bucket, Returned::Unproven)).assert_findings("target-failed-before", refusal);
     }
-    let beside = known(left(Some("other"), Returned::Unproven));
-    beside.says("target-failed-before", "");
-    beside.says(
+    let other_bucket = with_failure(failed_target(Some("other"), Returned::Unproven));
+    other_bucket.assert_findings("target-failed-before", "");
+    other_bucket.assert_findings(
         "target-endpoint-failed-before",
         "warn: `minio-b` is on `b:9000`, where another bucket failed in incident `b-1120`: this one may not work either",
     );
-    let own = LeftStorage { endpoint: "a:9000".to_owned(), ..left(None, Returned::Unproven) };
-    Case::rotate(Some("new")).know(|subject| subject.left = vec![own]).says("target-failed-before", "");
-    known(left(Some("dr"), Returned::Claimed("x".to_owned()))).says(
+    let same_endpoint = LeftStorage { endpoint: "a:9000".to_owned(), ..failed_target(None, Returned::Unproven) };
+    PlanCase::rotate(Some("new"))
+        .with_subject(|subject| subject.left = vec![same_endpoint])
+        .assert_findings("target-failed-before", "");
+    with_failure(failed_target(Some("dr"), Returned::Claimed("x".to_owned()))).assert_findings(
         "target-return-not-checked",
         "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` succeeded there since was not checked",
     );
-    known(left(Some("dr"), Returned::Seen("x".to_owned()))).says(
+    with_failure(failed_target(Some("dr"), Returned::Seen("x".to_owned()))).assert_findings(
         "target-returned",
         "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: Backup `x` succeeded there",
     );

@@ -1,10 +1,10 @@
-//! Refuses a plan that leaves backups on a storage without a location. No build of it could pass the proof.
+//! Refuses a plan that leaves backups on a storage without a location. The check of the built overlay would fail on it.
 
 use crate::model::backup::Backup;
 use crate::model::finding::{Finding, Level};
 
-/// Adds a refusal for each storage in use that has no bucket, container or volume claim, unless the plan is refused already.
-pub(super) fn require_locations(backup: &Backup, findings: &mut Vec<Finding>) {
+/// Adds a refusal for each used storage without a bucket, container or volume claim, unless the plan is already refused.
+pub(in crate::plan) fn require_locations(backup: &Backup, findings: &mut Vec<Finding>) {
     if findings.iter().any(|finding| finding.level == Level::Refuse) {
         return;
     }
@@ -16,8 +16,8 @@ pub(super) fn require_locations(backup: &Backup, findings: &mut Vec<Finding>) {
             "filesystem" => ("volume claim", "volume.persistentVolumeClaim"),
             _ => ("known `type`, and therefore no bucket", "type"),
         };
-        let fact = format!("storage `{}` has no {missing}, and backups would still go there", storage.name);
-        let refusal = Finding::refuse("bucket-empty", fact).hint(format!("storages.{}.{field}", storage.name));
+        let message = format!("storage `{}` has no {missing}, and backups would still go there", storage.name);
+        let refusal = Finding::refuse("bucket-empty", message).hint(format!("storages.{}.{field}", storage.name));
 
         // The refusal replaces a guard's warning about the same field.
         findings.retain(|finding| finding.id != refusal.id || finding.hint != refusal.hint);

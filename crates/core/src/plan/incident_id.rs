@@ -1,4 +1,4 @@
-//! Which incident a run belongs to: the open one of the same place, else a new id; and the command that renders it again.
+//! Finds the open incident that a run continues, or generates the id for a new one.
 
 use std::collections::BTreeSet;
 
@@ -6,33 +6,31 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use crate::failure::Failure;
-use crate::model::incident::{Action, Incident, Stage};
+use crate::model::incident::{Action, Incident};
 use crate::model::name::{INCIDENT_ID_MAX, IncidentId};
-use crate::suggestion::{Subcommand, SuggestedCommand};
 
-/// Returns the open incident of a place, the newest where there are several.
+/// Returns the newest incident with this action and endpoint.
+// RENAME: find_open_incident
 pub fn open_incident<'a>(
     known: impl Iterator<Item = &'a Incident>,
     action: Action,
     endpoint: &str,
 ) -> Option<&'a Incident> {
-    let same = known.filter(|incident| incident.action == action && incident.from.endpoint == endpoint);
-    same.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
+    let matching = known.filter(|incident| incident.action == action && incident.from.endpoint == endpoint);
+    matching.max_by(|a, b| a.opened_at.cmp(&b.opened_at))
 }
 
-/// Returns `<storage>-<MMDD>` (UTC), shortened to fit, with `-2`, `-3`… where it is taken.
-///
-/// # Errors
-/// Refuses a storage whose name gives no usable id.
+/// Returns `<storage>-<MMDD>` for the UTC date, shortened to fit. If that is taken, `-2`, `-3` and so on is appended.
+// RENAME: generate_incident_id
 pub fn incident_id(storage: &str, now: Timestamp, taken: &BTreeSet<String>) -> Result<IncidentId, Failure> {
     let day = now.to_zoned(TimeZone::UTC).strftime("%m%d").to_string();
     let lower = storage.to_ascii_lowercase();
-    let plain: String = lower.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
+    let sanitized: String = lower.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
     let mut number = 1;
     loop {
         let suffix = if number == 1 { format!("-{day}") } else { format!("-{day}-{number}") };
-        let room = INCIDENT_ID_MAX - suffix.len();
-        let stem: String = plain.trim_matches('-').chars().take(room).collect();
+        let max_stem_length = INCIDENT_ID_MAX - suffix.len();
+        let stem: String = sanitized.trim_matches('-').chars().take(max_stem_length).collect();
         let id = format!("{}{suffix}", stem.trim_end_matches('-'));
         if !taken.contains(&id) {
             return IncidentId::parse(id.trim_start_matches('-'));
@@ -41,11 +39,12 @@ pub fn incident_id(storage: &str, now: Timestamp, taken: &BTreeSet<String>) -> R
     }
 }
 
-/// Returns the id that follows one: `minio-a-1122` → `minio-a-1122-2` → `minio-a-1122-3`, and so on while it is taken.
+/// Returns the next free id in the series `minio-a-1122`, `minio-a-1122-2`, `minio-a-1122-3`.
 pub(super) fn next_id(id: &str, taken: &BTreeSet<&str>) -> String {
-    let ends = id.rsplit_once('-').filter(|(_, number)| number.len() < 3);
-    let counted = ends.and_then(|(stem, number)| Some((stem, number.parse::<u32>().ok()?)));
-    let (stem, mut number) = counted.unwrap_or((id, 1));
+    // A suffix of up to two digits is a counter. A longer one is the date.
+    let split = id.rsplit_once('-').filter(|(_, number)| number.len() < 3);
+    let with_counter = split.and_then(|(stem, number)| Some((stem, number.parse::<u32>().ok()?)));
+    let (stem, mut number) = with_counter.unwrap_or((id, 1));
     loop {
         number += 1;
         let suffix = format!("-{number}");
@@ -57,36 +56,12 @@ pub(super) fn next_id(id: &str, taken: &BTreeSet<&str>) -> String {
     }
 }
 
-/// Returns the command that proposes stage protect of an incident again. The incident records its storage and target.
-// RENAME: protect_command
-pub fn again(incident: &Incident) -> SuggestedCommand {
-    let has_new_secret = incident.action == Action::Rotate && !incident.to.target.is_empty();
-
-    SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", &incident.id)
-        .flag("--cluster", incident.cluster.shown())
-        .optional_flag("--credentials-secret", has_new_secret.then_some(&incident.to.target))
-}
-
-/// Returns the command that proposes the current stage of an incident again, which restores its overlay.
-pub fn repair_command(incident: &Incident) -> SuggestedCommand {
-    if incident.stage == Stage::Protect {
-        return again(incident);
-    }
-
-    SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--incident", &incident.id)
-        .flag("--stage", incident.stage.word())
-        .flag("--cluster", incident.cluster.shown())
-        .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
-    fn counts_the_incidents_of_a_day() {
+    fn next_id_increments_the_counter() {
         let next = |id: &str, taken: &[&str]| next_id(id, &taken.iter().copied().collect());
         assert_eq!(next("minio-a-1122", &[]), "minio-a-1122-2");
         assert_eq!(next("minio-a-1122-2", &["minio-a-1122-3"]), "minio-a-1122-4");

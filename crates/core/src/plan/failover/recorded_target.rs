@@ -1,22 +1,25 @@
-//! The target of an incident, read back from the patch of its overlay: one that was typed inline stands nowhere else, and
-//! the incident can be rendered again without its flags.
+//! Reconstructs an incident's target from the patch in its overlay.
+//!
+//! A target that was given with flags is recorded nowhere else. This lets the user propose the incident again without them.
 
 use serde_json::Value;
 
-use super::entry::cluster_part;
+use super::entry::cluster_folder;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Incident;
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType};
 
-/// Returns the target that a patch moves backups to; none if it adds no storage of leeward's.
+/// Returns the target that a JSON patch moves backups to, or `None` if the patch adds no storage in leeward's layout.
+// RENAME: target_from_patch
 pub fn kept_target(
     patch: &Value,
     incident: &Incident,
-    (cluster, has_namesake): (&ClusterId, bool),
+    cluster: &ClusterId,
+    has_name_clash: bool,
 ) -> Option<TargetEntry> {
     let storage = incident.to.storages.first().unwrap_or(&incident.to.binlogs);
-    let added = format!("/spec/backup/storages/{storage}");
-    let value = patch.as_array()?.iter().find(|op| op["path"] == added.as_str())?.get("value")?;
+    let pointer = format!("/spec/backup/storages/{storage}");
+    let value = patch.as_array()?.iter().find(|operation| operation["path"] == pointer.as_str())?.get("value")?;
     let text = |path: &str| value.pointer(path).and_then(Value::as_str).map(str::to_owned);
     if value["type"] == "filesystem" {
         let claim = value.pointer("/volume/persistentVolumeClaim")?;
@@ -29,11 +32,12 @@ pub fn kept_target(
             ..TargetEntry::default()
         });
     }
-    let whole = text("/s3/bucket")?;
-    // An entry for one schedule, or for binlogs, has a part of its own behind the cluster's.
-    let shared = if *storage == incident.to.target { whole.as_str() } else { whole.rsplit_once('/')?.0 };
-    let place = shared.strip_suffix(&cluster_part(cluster, has_namesake))?.strip_suffix('/')?;
-    let (bucket, prefix) = place.split_once('/').unwrap_or((place, ""));
+    let storage_path = text("/s3/bucket")?;
+    // The storage for a single schedule or for binlogs is in a subfolder of the cluster's folder.
+    let cluster_path =
+        if *storage == incident.to.target { storage_path.as_str() } else { storage_path.rsplit_once('/')?.0 };
+    let target_path = cluster_path.strip_suffix(&cluster_folder(cluster, has_name_clash))?.strip_suffix('/')?;
+    let (bucket, prefix) = target_path.split_once('/').unwrap_or((target_path, ""));
     Some(TargetEntry {
         endpoint: text("/s3/endpointUrl"),
         bucket: Some(bucket.to_owned()),

@@ -1,16 +1,19 @@
-//! Guard `sites-share-location`: an overlay applies to every site that deploys its root. Unless a variable separates
-//! their locations, the backups of these sites overwrite each other and their binlogs mix.
+//! Detects sites that would share a backup location because they deploy the same root.
+//!
+//! An overlay applies to all of these sites. Unless a Flux variable separates their locations, their backups overwrite
+//! each other and their binlogs get mixed up.
 
 use std::collections::BTreeSet;
 
-use super::ClusterPlan;
 use crate::model::backup::{Backup, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage};
-use crate::model::shell::quoted;
+use crate::plan::ClusterPlan;
+use crate::suggestion::quoted;
 
 /// One of several running clusters that a single manifest creates.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: ClusterInstance
 pub struct Instance {
     /// The owner and its site, for messages.
     pub description: String,
@@ -28,22 +31,23 @@ pub fn check_instances(
     instances: &[Instance],
 ) -> Option<Finding> {
     let incident = plan.incident.as_ref()?;
-    let is_home = stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
-    if incident.action == Action::Rotate || is_home {
+    let is_failback = stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
+    if incident.action == Action::Rotate || is_failback {
         return None;
     }
 
     let names = incident.to.storages.iter().chain([&incident.to.binlogs]);
     let mut storages = names.filter_map(|name| plan.desired.storages.get(name));
     let storage = storages.find(|storage| {
-        let is_written = !plan.cluster.backup.storages.contains_key(&storage.name);
-        is_shared(storage, is_written, instances)
+        let is_added = !plan.cluster.backup.storages.contains_key(&storage.name);
+        is_shared(storage, is_added, instances)
     })?;
     let location = storage.place()?;
 
     // Repairing or cleaning up a merged overlay shares nothing new. A broken overlay is missing from the instances.
     let current = instances.first()?.backup.storages.get(&storage.name).and_then(Storage::place);
-    let is_merged = merged.is_some_and(|merged| merged.to == incident.to) && current.is_none_or(|now| now == location);
+    let is_merged =
+        merged.is_some_and(|merged| merged.to == incident.to) && current.is_none_or(|current| current == location);
     let level = match stage {
         Stage::Protect if is_merged => Level::Warn,
         Stage::Protect | Stage::Resume => Level::Refuse,
@@ -51,7 +55,7 @@ pub fn check_instances(
     };
 
     let root = &plan.cluster.id.root;
-    let fact = format!(
+    let message = format!(
         "`{root}` is deployed by {}: these clusters would share the location `{location}`, where backups overwrite \
          each other and binlogs mix",
         describe_instances(instances)
@@ -69,7 +73,7 @@ pub fn check_instances(
              at it, merge, and run this again; a buffer on volumes works without that"
         )
     };
-    Some(Finding::of("sites-share-location", level, fact).hint(hint))
+    Some(Finding::of("sites-share-location", level, message).hint(hint))
 }
 
 /// Lists the owners and sites of instances.
@@ -78,10 +82,10 @@ pub fn describe_instances(instances: &[Instance]) -> String {
 }
 
 /// Returns whether two instances resolve a storage to one location. A storage that leeward writes has no variables.
-fn is_shared(storage: &Storage, is_written: bool, instances: &[Instance]) -> bool {
+fn is_shared(storage: &Storage, is_added: bool, instances: &[Instance]) -> bool {
     let mut locations = BTreeSet::new();
     instances.iter().any(|instance| {
-        let resolved = instance.backup.storages.get(&storage.name).filter(|_| !is_written).unwrap_or(storage);
+        let resolved = if is_added { storage } else { instance.backup.storages.get(&storage.name).unwrap_or(storage) };
         resolved.place().is_some_and(|location| instance.is_template || !locations.insert(location))
     })
 }

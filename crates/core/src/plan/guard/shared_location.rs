@@ -1,0 +1,217 @@
+//! Detects schedules and binlog collectors that write to the same location, across all clusters of the repository.
+//!
+//! Backups that start in the same second overwrite each other (docs/operator.md 12.2), and the binlogs of two clusters
+//! get mixed up. A conflict that the plan introduces is refused. One that already exists gets a warning.
+
+use std::collections::BTreeMap;
+
+use super::PlanFinding;
+use crate::model::backup::{Backup, Storage};
+use crate::model::cluster::Cluster;
+use crate::model::cron;
+use crate::model::finding::{Finding, Level};
+use crate::plan::ClusterPlan;
+
+/// Limits how many clusters each cluster is compared with, because a whole fleet may share one location.
+const MAX_COMPARED: usize = 10;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct WriterId {
+    /// The index of the cluster. Planned clusters come first, so for them it is also the index of the plan.
+    cluster: usize,
+    /// The position among the cluster's writers.
+    position: usize,
+}
+
+/// A schedule or a binlog collector.
+struct LocationWriter<'a> {
+    id: WriterId,
+    description: String,
+    /// `None` for the binlog collector.
+    cron: Option<&'a str>,
+}
+
+/// The writers to one location, by cluster index.
+type WritersByCluster<'a> = BTreeMap<usize, Vec<LocationWriter<'a>>>;
+
+/// The writers that one cluster has at one location, before and after the change.
+struct LocationUser<'a> {
+    cluster: usize,
+    before: &'a [LocationWriter<'a>],
+    after: &'a [LocationWriter<'a>],
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum ClashKind {
+    /// The writers can overwrite each other's data.
+    Overwrite,
+    /// The backups and binlogs of one cluster appear in each other's listings.
+    Mix,
+}
+
+struct Clash<'a> {
+    first: &'a LocationWriter<'a>,
+    second: &'a LocationWriter<'a>,
+    kind: ClashKind,
+}
+
+/// A finding and the two writers that it is about, which decide its position in the report.
+struct ClashFinding {
+    writers: [WriterId; 2],
+    finding: Finding,
+}
+
+/// Reports the conflicts that involve at least one planned cluster.
+pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFinding> {
+    let before = writers_by_location(plans, others, |plan| (&plan.cluster.backup, plan.cluster.backup.pitr_on()));
+    let after = writers_by_location(plans, others, |plan| (&plan.desired, planned_binlogs(plan)));
+
+    let mut findings = Vec::new();
+    for (location, clusters) in &after {
+        let mut users = Vec::new();
+        for (&cluster, writers) in clusters {
+            let previous = before.get(location).and_then(|clusters| clusters.get(&cluster));
+            users.push(LocationUser {
+                cluster,
+                before: previous.map(Vec::as_slice).unwrap_or_default(),
+                after: writers,
+            });
+        }
+        findings.extend(check_location(location, &users, plans.len()));
+    }
+
+    findings.sort_by_key(|clash| clash.writers);
+    findings
+        .into_iter()
+        .map(|clash| PlanFinding { plan_index: clash.writers[0].cluster, finding: clash.finding })
+        .collect()
+}
+
+/// Compares each planned cluster in `users` with itself and with the clusters after it.
+fn check_location(location: &str, users: &[LocationUser], plan_count: usize) -> Vec<ClashFinding> {
+    let with_new_writers: Vec<usize> =
+        (0..users.len()).filter(|&index| users[index].after.len() > users[index].before.len()).collect();
+
+    let mut findings = Vec::new();
+    for (index, user) in users.iter().enumerate().take_while(|(_, user)| user.cluster < plan_count) {
+        // Beyond the next few clusters, still compare with some that have new writers, so that no refusal is missed.
+        let window_end = users.len().min(index + 1 + MAX_COMPARED);
+        let beyond_window = &with_new_writers[with_new_writers.partition_point(|&other| other < window_end)..];
+        let extra = &beyond_window[..beyond_window.len().min(MAX_COMPARED)];
+        for other in (index..window_end).chain(extra.iter().copied()) {
+            findings.extend(compare_users(location, user, &users[other]));
+        }
+
+        let skipped = users.len() - window_end - extra.len();
+        if skipped > 0 {
+            let message = format!("{skipped} more clusters write to the same place `{location}`");
+            let sorts_last = WriterId { cluster: user.cluster, position: usize::MAX };
+            findings.push(ClashFinding { writers: [sorts_last; 2], finding: Finding::warn("place-shared", message) });
+        }
+    }
+    findings
+}
+
+fn compare_users(location: &str, first: &LocationUser, second: &LocationUser) -> Vec<ClashFinding> {
+    let before = find_clashes(first.before, second.before);
+    let after = find_clashes(first.after, second.after);
+    let count = |clashes: &[Clash], kind| clashes.iter().filter(|clash| clash.kind == kind).count();
+
+    let mut findings = Vec::new();
+    for clash in &after {
+        let is_new = count(&after, clash.kind) > count(&before, clash.kind);
+        let level = match clash.kind {
+            _ if is_new => Level::Refuse,
+            ClashKind::Overwrite => Level::Warn,
+            // Many clusters already keep backups and binlogs together, so this is not worth a warning.
+            ClashKind::Mix => continue,
+        };
+        findings.push(ClashFinding {
+            writers: [clash.first.id, clash.second.id],
+            finding: describe_clash(clash, location, level),
+        });
+    }
+    findings
+}
+
+/// Returns each conflicting pair once. The two lists can be the same.
+fn find_clashes<'a>(left: &'a [LocationWriter<'a>], right: &'a [LocationWriter<'a>]) -> Vec<Clash<'a>> {
+    let mut clashes = Vec::new();
+    for first in left {
+        for second in right.iter().filter(|second| first.id < second.id) {
+            if let Some(kind) = clash_kind(first, second) {
+                clashes.push(Clash { first, second, kind });
+            }
+        }
+    }
+    clashes
+}
+
+fn clash_kind(first: &LocationWriter, second: &LocationWriter) -> Option<ClashKind> {
+    let is_same_cluster = first.id.cluster == second.id.cluster;
+    match (first.cron, second.cron) {
+        (Some(first), Some(second)) if !is_same_cluster || cron::can_meet(first, second) => Some(ClashKind::Overwrite),
+        (None, None) if !is_same_cluster => Some(ClashKind::Overwrite),
+        (Some(_), None) | (None, Some(_)) if is_same_cluster => Some(ClashKind::Mix),
+        _ => None,
+    }
+}
+
+fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
+    let Clash { first, second, kind } = clash;
+    let relation = match kind {
+        _ if first.id.cluster != second.id.cluster => "of two clusters",
+        ClashKind::Mix => "backups and binlogs",
+        ClashKind::Overwrite => "whose crons can meet",
+    };
+    let message = format!(
+        "{} and {}, {relation}, write to the same place `{location}` and can overwrite each other",
+        first.description, second.description
+    );
+    let hint = "add a target to leeward.yaml: there, each cluster gets its own prefix";
+    Finding::of("place-shared", level, message).hint(hint)
+}
+
+/// Collects the writers of all clusters. `select` returns the backup spec and the binlog storage to use for a plan.
+fn writers_by_location<'a>(
+    plans: &'a [ClusterPlan],
+    others: &'a [Cluster],
+    select: impl Fn(&'a ClusterPlan) -> (&'a Backup, Option<&'a str>),
+) -> BTreeMap<String, WritersByCluster<'a>> {
+    let clusters: Vec<&Cluster> = plans.iter().map(|plan| &plan.cluster).chain(others).collect();
+    let mut name_counts: BTreeMap<String, usize> = BTreeMap::new();
+    for cluster in &clusters {
+        *name_counts.entry(cluster.id.short()).or_default() += 1;
+    }
+
+    let mut locations: BTreeMap<String, WritersByCluster> = BTreeMap::new();
+    for (index, cluster) in clusters.into_iter().enumerate() {
+        let (backup, binlog_storage) = match plans.get(index) {
+            Some(plan) => select(plan),
+            None => (&cluster.backup, cluster.backup.pitr_on()),
+        };
+        let short_name = cluster.id.short();
+        let name = if name_counts[&short_name] > 1 { cluster.id.to_string() } else { short_name };
+
+        let mut add_writer = |position, storage: &str, description, cron| {
+            if let Some(location) = backup.storages.get(storage).and_then(Storage::place) {
+                let writer = LocationWriter { id: WriterId { cluster: index, position }, description, cron };
+                locations.entry(location).or_default().entry(index).or_default().push(writer);
+            }
+        };
+        for (position, schedule) in backup.schedules.iter().enumerate() {
+            let description = format!("schedule `{}` of {name}", schedule.name);
+            add_writer(position, &schedule.storage, description, Some(schedule.cron.as_str()));
+        }
+        if let Some(storage) = binlog_storage {
+            add_writer(backup.schedules.len(), storage, format!("binlogs of {name}"), None);
+        }
+    }
+    locations
+}
+
+/// Returns the storage that binlogs will go to, even if point-in-time recovery is still paused at this stage.
+fn planned_binlogs(plan: &ClusterPlan) -> Option<&str> {
+    let planned = plan.incident.as_ref().map(|incident| incident.to.binlogs.as_str()).filter(|name| !name.is_empty());
+    planned.or_else(|| plan.desired.pitr_on())
+}

@@ -1,0 +1,60 @@
+//! Checks that all clusters that share a buffer of volumes fit into its quota together.
+
+use std::collections::BTreeMap;
+
+use super::PlanFinding;
+use super::volume::{max_volumes, target_quota, volume_size};
+use crate::model::finding::Finding;
+use crate::model::quantity::Quantity;
+use crate::model::target::Target;
+use crate::plan::ClusterPlan;
+use crate::suggestion::Hint;
+
+/// The combined demand on one buffer.
+struct BufferUsage<'a> {
+    bytes: u128,
+    plan_indices: Vec<usize>,
+    quota: &'a Quantity,
+}
+
+/// Refuses every cluster of a buffer whose quota is exceeded. `targets` has one item per plan.
+pub(super) fn check(plans: &[ClusterPlan], targets: &[Option<Target>]) -> Vec<PlanFinding> {
+    // The key includes the quota, because a cluster can override a target under the same name.
+    let mut buffers: BTreeMap<(&str, u128), BufferUsage> = BTreeMap::new();
+    for (index, (plan, target)) in plans.iter().zip(targets).enumerate() {
+        if !plan.is_refused()
+            && let Some(target) = target
+            && let Some(quota) = target_quota(Some(target))
+            && let Some(bytes) = peak_bytes(plan)
+        {
+            let empty = BufferUsage { bytes: 0, plan_indices: Vec::new(), quota };
+            let usage = buffers.entry((target.name(), quota.bytes())).or_insert(empty);
+            usage.bytes = usage.bytes.saturating_add(bytes);
+            usage.plan_indices.push(index);
+        }
+    }
+
+    let mut findings = Vec::new();
+    for ((target, _), BufferUsage { bytes, plan_indices, quota }) in buffers {
+        // The `volume` guard covers a single cluster.
+        let count = plan_indices.len();
+        if count == 1 || bytes <= quota.bytes() {
+            continue;
+        }
+
+        let gib = bytes.div_ceil(1 << 30);
+        let message =
+            format!("`{target}` needs up to {gib} GiB for {count} clusters: that exceeds the quota of {quota}");
+        let finding = Finding::refuse("buffer-capacity", message).hint(Hint::flag("--retention", 1));
+        for plan_index in plan_indices {
+            findings.push(PlanFinding { plan_index, finding: finding.clone() });
+        }
+    }
+    findings
+}
+
+/// Returns the most space that one cluster's volumes can take.
+fn peak_bytes(plan: &ClusterPlan) -> Option<u128> {
+    let storage = plan.desired.storages.get(plan.incident.as_ref()?.to.storages.first()?)?;
+    Some(volume_size(storage)?.bytes().saturating_mul(max_volumes(&plan.desired, storage)?))
+}

@@ -1,0 +1,152 @@
+//! Stage `failback` returns a cluster to the storages and keys that it had before the incident.
+//!
+//! The storages that the incident added stay until no Backup needs them. Binlogs normally return with the schedules,
+//! because a full backup has already succeeded on the original storage (docs/operator.md 12.20). If that is unsafe,
+//! point-in-time recovery (PITR) stays off until the stage is proposed a second time.
+
+use serde_json::Value;
+
+use super::resume::refuse_superseded;
+use crate::model::backup::Storage;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, Incident, Stage};
+use crate::plan::affected::AffectedSet;
+use crate::plan::changes::diff_specs;
+use crate::plan::desired::{DesiredState, parse_spec};
+use crate::plan::hints::test_backup_command;
+use crate::plan::request::{Proof, Request, Subject};
+use crate::plan::retention::check_pruning_resumes;
+use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand};
+
+pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+    let Some(merged) = &subject.incident_in_base else {
+        let message = format!("incident `{}` is not merged, so no backups have left", request.incident);
+        return Err(Finding::refuse("stage-order", message).hint(SuggestedCommand::leeward(Subcommand::Status)));
+    };
+    if !merged.action.is_outage() {
+        refuse_superseded(merged, &subject.history)?;
+    }
+    let without_overlay = &subject.bare.backup;
+    let current = &subject.current.backup;
+    let mut block = without_overlay.value.clone();
+    if merged.action != Action::Rotate {
+        block["storages"] = current.value["storages"].clone();
+    }
+    if must_pause_pitr(merged, subject) {
+        block["pitr"]["enabled"] = Value::Bool(false);
+    }
+    // A backup that was made with the new Secret proves nothing about the old one.
+    let confirmed_backup = if restores_old_secret(merged) {
+        None
+    } else {
+        subject.proof.backup().map(str::to_owned).or(request.confirmed_backup.clone())
+    };
+    let incident = Incident { stage: Stage::Failback, confirmed_backup, ..merged.clone() };
+    let backup = parse_spec(&block)?;
+    let changes = diff_specs(without_overlay, &backup, &incident)?;
+    let affected = AffectedSet { storages: merged.old_homes(), endpoint: merged.from.endpoint.clone() };
+    Ok(DesiredState { affected, backup, incident, changes })
+}
+
+/// Returns whether PITR has to stay off until another backup succeeds on the original storage.
+///
+/// A binlog collector with bad keys stops every backup (docs/operator.md 9). After a buffer, the operator marks the
+/// binlog gap on the newest backup, and fails every reconciliation if that is on a volume (docs/operator.md 12.12).
+fn must_pause_pitr(merged: &Incident, subject: &Subject) -> bool {
+    if merged.stage == Stage::Failback || !subject.bare.backup.pitr.enabled {
+        return false;
+    }
+
+    let is_paused = !subject.current.backup.pitr.enabled;
+    let had_volumes = subject.history.iter().chain([merged]).any(|incident| incident.action == Action::Buffer);
+    let has_untested_keys = restores_old_secret(merged) && merged.moves_binlogs();
+    has_untested_keys || (is_paused && had_volumes)
+}
+
+/// Returns whether this failback switches the storages back to their old Secret, which cannot be tested before the merge.
+fn restores_old_secret(merged: &Incident) -> bool {
+    merged.action == Action::Rotate && !merged.to.target.is_empty() && merged.stage != Stage::Failback
+}
+
+/// Checks that the original storage and its keys work, and warns about backups that will be deleted.
+pub(in crate::plan) fn check(subject: &Subject, desired: &DesiredState) -> Vec<Finding> {
+    let mut findings = match &subject.incident_in_base {
+        Some(merged) if restores_old_secret(merged) => secret_switch_warnings(merged, subject),
+        Some(merged) if merged.has_new_keys() => {
+            let message = format!(
+                "put the old keys into Secret `{}` before you merge this: the binlog collector then reads it again",
+                old_secret(subject)
+            );
+            vec![check_backup_proof(subject, &desired.incident), Finding::warn("secret-content", message)]
+        }
+        // The first stage of a move only added a storage.
+        Some(merged) if merged.action == Action::Move && !merged.has_moved() => Vec::new(),
+        Some(merged) if merged.action == Action::Move => {
+            let target_storages = merged.to.storages.join("`, `");
+            let message = format!(
+                "the schedules keep their names: each new backup deletes the oldest one, first those on `{target_storages}`"
+            );
+            vec![check_backup_proof(subject, &desired.incident), Finding::warn("retention-continues", message)]
+        }
+        _ => vec![check_backup_proof(subject, &desired.incident)],
+    };
+    findings.extend(subject.ending.iter().map(|name| pending_deletion_warning(name, subject, &desired.incident)));
+    findings.extend(check_pruning_resumes(subject, desired));
+    findings
+}
+
+/// Warns about a Backup whose deletion was blocked by the outage, and can now finish.
+fn pending_deletion_warning(name: &str, subject: &Subject, incident: &Incident) -> Finding {
+    let storages = incident.homes().join("`, `");
+    let message =
+        format!("Backup `{name}` is being deleted, and `{storages}` works again: its data goes now unless you keep it");
+    let keep_data = SuggestedCommand::kubectl("patch")
+        .operand("pxc-backup")
+        .operand(name)
+        .flag("-n", ArgumentValue::known_or(subject.current.id.namespace.as_ref(), "NAMESPACE"))
+        .flag("--type", "merge")
+        .flag("-p", r#"{"metadata":{"finalizers":null}}"#);
+    Finding::warn("backup-ending", message).hint(keep_data)
+}
+
+/// Returns the Secret that the storage had before the incident.
+fn old_secret(subject: &Subject) -> &str {
+    let storage = subject.bare.backup.storages.get(&subject.storage);
+    storage.and_then(Storage::credentials_secret).unwrap_or_default()
+}
+
+/// Warns that both the old and the new Secret need working keys.
+fn secret_switch_warnings(merged: &Incident, subject: &Subject) -> Vec<Finding> {
+    let new = &merged.to.target;
+    let old = old_secret(subject);
+    let content = format!("Secret `{old}` needs working keys before you merge this: no backup can prove them earlier");
+    let kept = format!("keep Secret `{new}` with working keys as long as any Backup uses it (new backups use `{old}`)");
+    vec![Finding::warn("secret-content", content), Finding::warn("old-secret", kept)]
+}
+
+/// Reports the backup that shows that the original storage works, or refuses if there is none.
+fn check_backup_proof(subject: &Subject, incident: &Incident) -> Finding {
+    let original_storages = incident.homes().join("`, `");
+
+    // Once a failback is merged, the original storage is the default for test backups.
+    let is_first_failback = subject.incident_in_base.as_ref().is_some_and(|merged| merged.stage != Stage::Failback);
+    let storage = if is_first_failback { incident.homes().into_iter().next() } else { None };
+    let latest = subject.history.iter().chain([incident]).max_by_key(|other| &other.opened_at).unwrap_or(incident);
+    let test_backup = test_backup_command(&latest.id, &incident.cluster).optional_flag("--storage", storage);
+    match (&subject.proof, &incident.confirmed_backup) {
+        (Proof::Refuted { fact: message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
+        (Proof::Word, None) => {
+            let message = format!("no successful full backup is known on `{original_storages}` since the incident");
+            Finding::refuse("unconfirmed", message).hint(test_backup)
+        }
+        (Proof::Word, Some(name)) => {
+            let message = format!(
+                "assuming that Backup `{name}` succeeded on `{original_storages}`: no access to the cluster to check it"
+            );
+            Finding::note("backup-not-checked", message)
+        }
+        (Proof::Verdict { backup, storage, .. } | Proof::Seen { backup, storage }, _) => {
+            Finding::note("backup-verified", format!("Backup `{backup}` succeeded on `{storage}`"))
+        }
+    }
+}

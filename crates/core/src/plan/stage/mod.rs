@@ -1,0 +1,39 @@
+//! Computes the desired state of a cluster, with one module for each stage of an incident.
+
+pub(super) mod cleanup;
+pub(super) mod failback;
+mod protect;
+mod resume;
+
+use super::desired::DesiredState;
+use super::drift::needs_protect_again;
+use super::request::{Request, Subject};
+use crate::model::finding::Finding;
+use crate::model::incident::Stage;
+use crate::suggestion::Hint;
+
+/// Returns the state after the requested stage, or the refusal that prevents planning it.
+pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+    refuse_passed_stage(request, subject)?;
+
+    match request.stage {
+        Stage::Protect => protect::desired_state(request, subject),
+        Stage::Resume => resume::desired_state(request, subject),
+        Stage::Failback => failback::desired_state(request, subject),
+        Stage::Cleanup => cleanup::desired_state(request, subject),
+    }
+}
+
+/// Refuses to go back to an earlier stage, except to repair the overlay. For example, `protect` after `resume` would
+/// turn point-in-time recovery off again.
+fn refuse_passed_stage(request: &Request, subject: &Subject) -> Result<(), Finding> {
+    let Some(merged) = &subject.incident_in_base else { return Ok(()) };
+    if request.stage.has_reached(merged.stage) || needs_protect_again(merged, &subject.current.backup, &subject.history)
+    {
+        return Ok(());
+    }
+
+    let stage = merged.stage.word();
+    let message = format!("incident `{}` is already at stage {stage}", merged.id);
+    Err(Finding::refuse("stage-passed", message).hint(Hint::flag("--stage", stage)))
+}

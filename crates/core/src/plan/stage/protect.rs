@@ -1,0 +1,145 @@
+//! Stage `protect` gets backups working again, on another storage or with other keys.
+//!
+//! If binlogs need a new storage or Secret, point-in-time recovery is paused until a backup has shown that it works.
+
+use serde_json::json;
+
+use crate::model::backup::Backup;
+use crate::model::finding::Finding;
+use crate::model::incident::{Action, ClusterName, EXPIRY_ANNOTATION, From, Incident, PitrBefore, Stage, To};
+use crate::plan::affected::{AffectedSet, find_affected};
+use crate::plan::binlogs::BinlogDestination;
+use crate::plan::changes::diff_specs;
+use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
+use crate::plan::failover::move_to_target;
+use crate::plan::incident_id::next_id;
+use crate::plan::request::{Request, Subject};
+use crate::plan::rotate::rotate_keys;
+use crate::suggestion::{ArgumentValue, Hint};
+
+pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+    let without_overlay = &subject.bare.backup;
+    let affected = find_affected(request, subject)?;
+    let draft = BackupDraft { block: without_overlay.value.clone(), to: To::default(), moved: Vec::new() };
+    let draft = match request.action {
+        Action::Rotate => rotate_keys(request, subject, &affected, draft)?,
+        Action::Failover | Action::Buffer => move_to_target(request, subject, &affected, draft)?,
+        // A planned move only adds the storages at this stage. The rest follows once a backup has succeeded there.
+        Action::Move => {
+            let mut moved = move_to_target(request, subject, &affected, draft)?;
+            let storages = moved.block["storages"].take();
+            moved.block.clone_from(&without_overlay.value);
+            moved.block["storages"] = storages;
+            moved
+        }
+    };
+    let draft = annotate_key_expiry(request, subject, draft);
+    refuse_other_target(subject, &draft)?;
+
+    let backup = parse_spec(&draft.block)?;
+    let incident = new_incident(request, subject, &affected, draft);
+    refuse_repeated_rotation(subject, &backup, &incident)?;
+
+    let changes = diff_specs(without_overlay, &backup, &incident)?;
+    if changes.is_empty() {
+        let message =
+            "nothing in Git has to change: backups read the Secret when they start, and no binlog collector runs";
+        return Err(Finding::refuse("nothing-to-change", message).hint("put the new keys into the Secret"));
+    }
+    Ok(DesiredState { affected, backup, incident, changes })
+}
+
+/// Annotates each target storage with the expiry date of its key, so that `leeward status` can warn in time.
+///
+/// If the request has no date, one that this incident set earlier is kept. The date of the old key becomes `never`.
+fn annotate_key_expiry(request: &Request, subject: &Subject, mut draft: BackupDraft) -> BackupDraft {
+    if request.action == Action::Buffer {
+        return draft;
+    }
+
+    for name in draft.to.storages.iter().chain([&draft.to.binlogs]) {
+        let Some(entry) = draft.block["storages"].get_mut(name) else { continue };
+        let merged_storage = subject.incident_in_base.as_ref().and(subject.current.backup.storages.get(name));
+        let merged_date = merged_storage.and_then(|storage| storage.value["annotations"][EXPIRY_ANNOTATION].as_str());
+        let has_old_date = entry["annotations"].get(EXPIRY_ANNOTATION).is_some();
+        let date = match (request.key_expires, merged_date) {
+            (Some(date), _) => date.to_string(),
+            (None, Some(date)) => date.to_owned(),
+            (None, None) if has_old_date => "never".to_owned(),
+            (None, None) => continue,
+        };
+        if !entry["annotations"].is_object() {
+            entry["annotations"] = json!({});
+        }
+        entry["annotations"][EXPIRY_ANNOTATION] = json!(date);
+    }
+    draft
+}
+
+/// Refuses to change the target of a merged incident. Its schedules would keep their names, so retention would delete
+/// their backups on the first target (docs/operator.md 5).
+fn refuse_other_target(subject: &Subject, draft: &BackupDraft) -> Result<(), Finding> {
+    let differs = |merged: &&Incident| {
+        // Repeating a rotation without the name of its new Secret would switch back to the old one.
+        let drops_new_secret = draft.to.target.is_empty() && !merged.to.target.is_empty();
+        drops_new_secret || merged.to.storages != draft.to.storages
+    };
+    let Some(merged) = subject.incident_in_base.as_ref().filter(differs) else { return Ok(()) };
+    let message = format!(
+        "incident `{}` has already moved the backups to `{}`: another move needs a new incident",
+        merged.id, merged.to.target
+    );
+    let storage = ArgumentValue::known_or(merged.to.storages.first(), "NAME");
+    Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--storage", storage)))
+}
+
+/// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog collector holds the
+/// incident id, so it would not change.
+fn refuse_repeated_rotation(subject: &Subject, backup: &Backup, incident: &Incident) -> Result<(), Finding> {
+    let Some(merged) = &subject.incident_in_base else { return Ok(()) };
+    let is_in_place = incident.action == Action::Rotate && incident.to.target.is_empty() && merged.to.target.is_empty();
+    if !is_in_place || !diff_specs(&subject.current.backup, backup, incident)?.is_empty() {
+        return Ok(());
+    }
+    let taken = subject.history.iter().map(|incident| incident.id.as_str()).collect();
+    let message =
+        format!("incident `{}` has already rotated the keys: another rotation needs a new incident", merged.id);
+    Err(Finding::refuse("rotation-done", message).hint(Hint::flag("--incident", next_id(&merged.id, &taken))))
+}
+
+/// Returns the content of `incident.yaml` at stage `protect`.
+pub(super) fn new_incident(
+    request: &Request,
+    subject: &Subject,
+    affected: &AffectedSet,
+    draft: BackupDraft,
+) -> Incident {
+    let cluster = &subject.bare;
+    Incident {
+        api_version: "leeward/v1".to_owned(),
+        kind: "Incident".to_owned(),
+        id: request.incident.to_string(),
+        stage: Stage::Protect,
+        action: request.action,
+        cause: request.cause.clone(),
+        opened_at: request.opened_at.clone(),
+        cluster: ClusterName {
+            root: cluster.id.root.as_str().to_owned(),
+            // Keep the recorded namespace, because branches and verdicts identify the incident by it.
+            namespace: match &subject.incident_in_base {
+                Some(merged) => merged.cluster.namespace.clone(),
+                None => cluster.id.namespace.clone().unwrap_or_default(),
+            },
+            name: cluster.id.name.clone(),
+            cr_version: cluster.cr_version.clone().unwrap_or_default(),
+        },
+        from: From { storages: affected.storages.clone(), endpoint: affected.endpoint.clone() },
+        to: draft.to,
+        schedules: draft.moved,
+        pitr: PitrBefore {
+            was_enabled: BinlogDestination::find(subject).is_some(),
+            storage_was: cluster.backup.pitr.storage.clone().unwrap_or_default(),
+        },
+        confirmed_backup: None,
+    }
+}
