@@ -1,5 +1,6 @@
-//! The HTTP client of `forge` and `s3`, which sends no request that leeward did not make itself; and why a request got no answer.
-//! Must never quote a library: its words can name a proxy with its password.
+//! Configures the HTTP client for forges and S3, and explains why a request got no response.
+//!
+//! The explanations never quote a library's error, because it can contain a proxy URL with a password.
 
 use std::error::Error;
 use std::io::{self, ErrorKind};
@@ -7,8 +8,8 @@ use std::io::{self, ErrorKind};
 use reqwest::{Client, ClientBuilder, redirect, retry};
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 
-/// What is wrong with a certificate, by the words of the TLS library in lower case and without their spaces.
-const CERTIFICATE: [(&str, &str); 5] = [
+/// Maps parts of rustls errors, in lower case and without spaces, to explanations.
+const CERTIFICATE_PROBLEMS: [(&str, &str); 5] = [
     ("notvalidfor", "is for another host name"),
     ("expired", "has expired"),
     ("notvalidyet", "is not valid yet"),
@@ -16,81 +17,91 @@ const CERTIFICATE: [(&str, &str); 5] = [
     ("causedasendentity", "belongs to a CA, not to a server"),
 ];
 
-/// Why a request got no answer.
+/// The reason why a request got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ConnectionError
 pub(crate) enum Broken {
     /// The server's certificate is not trusted.
     Certificate,
-    /// The proxy does not connect.
+    /// The proxy could not connect to the server.
     Proxy,
-    /// Nobody listens.
+    /// Nothing listens on the port.
     Refused,
     /// Connecting took too long.
+    // RENAME: TimedOut
     Late,
     /// The server closed the connection during the TLS handshake.
     Handshake,
-    /// The connection broke later.
+    /// The connection broke before the response was complete.
+    // RENAME: Interrupted
     Cut,
-    /// Something else that will not pass by itself.
+    /// A DNS, routing or TLS configuration error, which a retry does not fix.
+    // RENAME: Permanent
     Lasting,
 }
 
-/// Returns why a request got no answer, and the sentence about it; `unknown` says which CAs are known.
-pub(crate) fn unsent(error: &(dyn Error + 'static), server: &str, unknown: &str) -> (Broken, String) {
+/// Returns the kind of a connection error and a message for the user.
+///
+/// `unknown_ca_clause` completes the sentence "the certificate is signed by a CA that ...".
+// RENAME: classify_connection_error
+pub(crate) fn unsent(error: &(dyn Error + 'static), server: &str, unknown_ca_clause: &str) -> (Broken, String) {
     // `std::io::Error` hides its cause from `source`.
     let causes: Vec<_> = std::iter::successors(Some(error), |&cause| {
-        let hidden = cause.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
-        hidden.map_or_else(|| cause.source(), |hidden| Some(hidden))
+        let inner = cause.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
+        inner.map_or_else(|| cause.source(), |inner| Some(inner))
     })
     .collect();
-    // The first text holds the address, which can hold any word.
-    let texts: Vec<String> = causes.iter().skip(1).map(|cause| cause.to_string().to_lowercase()).collect();
-    let says = |words: &[&str]| texts.iter().any(|text| words.iter().any(|word| text.contains(word)));
-    if let Some(text) = texts.iter().find(|text| text.contains("invalid peer certificate")) {
-        let text = text.replace(' ', "");
-        let problem = match CERTIFICATE.iter().find(|(word, _)| text.contains(word)) {
+    // Skip the outermost message: it contains the URL, which could match any pattern.
+    let messages: Vec<String> = causes.iter().skip(1).map(|cause| cause.to_string().to_lowercase()).collect();
+    let mentions =
+        |patterns: &[&str]| messages.iter().any(|message| patterns.iter().any(|pattern| message.contains(pattern)));
+    if let Some(message) = messages.iter().find(|message| message.contains("invalid peer certificate")) {
+        let message = message.replace(' ', "");
+        let problem = match CERTIFICATE_PROBLEMS.iter().find(|(pattern, _)| message.contains(pattern)) {
             Some((_, problem)) => (*problem).to_owned(),
-            None if text.contains("unknownissuer") => format!("is signed by a CA that {unknown}"),
+            None if message.contains("unknownissuer") => format!("is signed by a CA that {unknown_ca_clause}"),
             None => "is not valid".to_owned(),
         };
         return (Broken::Certificate, format!("the certificate of `{server}` {problem}"));
     }
-    let is_connecting = says(&["client error (connect)"]);
+    let is_connecting = mentions(&["client error (connect)"]);
     match causes.iter().find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind())) {
-        _ if says(&["dns error", "failed to lookup"]) => {
-            let within = if server.contains("://") { "in " } else { "" };
-            (Broken::Lasting, format!("the host name {within}`{server}` does not resolve"))
+        _ if mentions(&["dns error", "failed to lookup"]) => {
+            let preposition = if server.contains("://") { "in " } else { "" };
+            (Broken::Lasting, format!("the host name {preposition}`{server}` does not resolve"))
         }
-        _ if says(&["tunnel", "proxy", "socks"]) => (Broken::Proxy, format!("the proxy cannot connect to `{server}`")),
+        _ if mentions(&["tunnel", "proxy", "socks"]) => {
+            (Broken::Proxy, format!("the proxy cannot connect to `{server}`"))
+        }
         Some(ErrorKind::ConnectionRefused) => (Broken::Refused, format!("`{server}` refuses the connection")),
         Some(ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable) => {
             (Broken::Lasting, format!("there is no network route to `{server}`"))
         }
-        kind if is_connecting && (kind == Some(ErrorKind::TimedOut) || says(&["operation timed out"])) => {
+        kind if is_connecting && (kind == Some(ErrorKind::TimedOut) || mentions(&["operation timed out"])) => {
             (Broken::Late, format!("connecting to `{server}` took too long"))
         }
-        // A server that ends, or whose balancer has no other, ends the connection in just this way.
-        _ if says(&["tls handshake eof"]) => {
-            let why = "it is stopping, or does not use TLS";
-            (Broken::Handshake, format!("`{server}` closes the connection during the TLS handshake: {why}"))
+        // This also happens if the server is shutting down, or if its load balancer has no backend left.
+        _ if mentions(&["tls handshake eof"]) => {
+            let reason = "it is stopping, or does not use TLS";
+            (Broken::Handshake, format!("`{server}` closes the connection during the TLS handshake: {reason}"))
         }
-        _ if says(&["received fatal alert", "received corrupt message", "tls handshake"]) => {
-            let why = "or it requires a valid client certificate";
-            (Broken::Lasting, format!("no TLS version or cipher in common with `{server}`, {why}"))
+        _ if mentions(&["received fatal alert", "received corrupt message", "tls handshake"]) => {
+            let reason = "or it requires a valid client certificate";
+            (Broken::Lasting, format!("no TLS version or cipher in common with `{server}`, {reason}"))
         }
         _ => (Broken::Cut, cut(server)),
     }
 }
 
-/// Returns that the connection broke.
+// RENAME: interrupted_message
 pub(crate) fn cut(server: &str) -> String {
     format!("the connection to `{server}` broke before the answer was complete")
 }
 
-/// Returns the beginning of a client. It follows no redirect, so that keys and tokens go nowhere else.
+/// Returns a builder for a client that neither retries nor follows redirects, which could leak keys and tokens.
 pub(crate) fn builder() -> ClientBuilder {
     if CryptoProvider::get_default().is_none() {
-        // Another thread may be faster; it installs the same.
+        // This fails only if another thread has just installed the same provider.
         drop(aws_lc_rs::default_provider().install_default());
     }
     Client::builder()

@@ -1,6 +1,7 @@
-//! One run of a program that may hang or leave children: in a process group of its own, which ends with its time. What it
-//! prints goes to files without a name, so that a child of it that lives on (a shared ssh connection, a cache of
-//! credentials) holds nobody up. Must never read a terminal.
+//! Runs an external program with limits on its time and output.
+//!
+//! The program gets no stdin and its own process group, so that a timeout also kills its children. Its output goes to
+//! temporary files. A pipe would block while a long-lived child, such as a shared SSH connection, keeps it open.
 
 use std::fs::File;
 use std::io::{Read as _, Seek as _};
@@ -11,93 +12,101 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 
-/// How long a group may take to end by itself once it is told to.
-const GRACE: Duration = Duration::from_secs(1);
-/// The longest time between two looks at a running program.
-const TICK: Duration = Duration::from_millis(20);
+/// The time between SIGTERM and SIGKILL.
+const GRACE_PERIOD: Duration = Duration::from_secs(1);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How a program ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ExitReason
 pub(crate) enum End {
     Success,
-    /// With another code.
+    /// The exit code was not zero.
     Failure,
-    /// By a signal of others.
+    /// A signal from another process killed it.
     Signal,
-    /// It was ended when its time was over.
+    /// leeward killed it at the timeout.
+    // RENAME: TimedOut
     TimeOver,
-    /// It was ended since it printed more than was to be read.
+    /// It wrote more to stdout than the limit allows.
+    // RENAME: OutputTooLarge
     TooMuch,
 }
 
-/// What a program left behind.
 #[derive(Debug)]
+// RENAME: ProcessOutput
 pub(crate) struct Ended {
+    // RENAME: exit
     pub(crate) end: End,
-    /// What it printed.
+    // RENAME: stdout
     pub(crate) output: String,
-    /// What it complained about.
+    // RENAME: stderr
     pub(crate) errors: String,
 }
 
-/// Runs a command for at most `time`, and reads so many bytes of what it prints.
-pub(crate) fn run(mut command: Command, time: Duration, most: u64) -> anyhow::Result<Ended> {
-    let mut output = unnamed()?;
-    let mut errors = unnamed()?;
+/// Runs `command` and returns at most `max_output_bytes` of each output stream.
+pub(crate) fn run(mut command: Command, timeout: Duration, max_output_bytes: u64) -> anyhow::Result<Ended> {
+    let mut stdout = temporary_file()?;
+    let mut stderr = temporary_file()?;
+
     let handle = |file: &File| file.try_clone().context("failed to share a temporary file");
-    command.stdin(Stdio::null()).stdout(handle(&output)?).stderr(handle(&errors)?);
+    command.stdin(Stdio::null()).stdout(handle(&stdout)?).stderr(handle(&stderr)?);
     command.process_group(0);
     let mut child = command.spawn().context("it does not start")?;
-    let is_too_much = || output.metadata().is_ok_and(|output| output.len() > most);
-    let status = wait(&mut child, time, &is_too_much).context("failed to wait for it")?;
+
+    let exceeds_limit = || stdout.metadata().is_ok_and(|stdout| stdout.len() > max_output_bytes);
+    let status = wait(&mut child, timeout, &exceeds_limit).context("failed to wait for it")?;
     if status.is_none() {
-        stop(&mut child);
+        kill_group(&mut child);
     }
     let end = match status {
-        _ if is_too_much() => End::TooMuch,
+        _ if exceeds_limit() => End::TooMuch,
         None => End::TimeOver,
         Some(status) if status.success() => End::Success,
         Some(status) => status.code().map_or(End::Signal, |_| End::Failure),
     };
-    Ok(Ended { end, output: read(&mut output, most)?, errors: read(&mut errors, most)? })
+    Ok(Ended {
+        end,
+        output: read_from_start(&mut stdout, max_output_bytes)?,
+        errors: read_from_start(&mut stderr, max_output_bytes)?,
+    })
 }
 
-/// Returns a file that is gone with its last user.
-fn unnamed() -> anyhow::Result<File> {
+fn temporary_file() -> anyhow::Result<File> {
     tempfile::tempfile().context("failed to make a temporary file")
 }
 
-/// Reads a file from its start.
-fn read(file: &mut File, most: u64) -> anyhow::Result<String> {
+fn read_from_start(file: &mut File, max_output_bytes: u64) -> anyhow::Result<String> {
     let mut bytes = Vec::new();
-    file.rewind().and_then(|()| file.take(most).read_to_end(&mut bytes)).context("failed to read what it printed")?;
+    file.rewind()
+        .and_then(|()| file.take(max_output_bytes).read_to_end(&mut bytes))
+        .context("failed to read what it printed")?;
     Ok(String::from_utf8_lossy(&bytes).into_owned())
 }
 
-/// Waits for the end; `None` when the time is over, or enough is enough.
-fn wait(child: &mut Child, time: Duration, is_enough: &dyn Fn() -> bool) -> std::io::Result<Option<ExitStatus>> {
-    let until = Instant::now() + time;
-    let mut tick = Duration::from_millis(1);
+/// Waits for the child to exit. Returns `None` at the timeout, or as soon as `should_stop` returns true.
+fn wait(child: &mut Child, timeout: Duration, should_stop: &dyn Fn() -> bool) -> std::io::Result<Option<ExitStatus>> {
+    let deadline = Instant::now() + timeout;
+    let mut interval = Duration::from_millis(1);
     loop {
         if let Some(status) = child.try_wait()? {
             return Ok(Some(status));
         }
-        let left = until.saturating_duration_since(Instant::now());
-        if left.is_zero() || is_enough() {
+        let remaining = deadline.saturating_duration_since(Instant::now());
+        if remaining.is_zero() || should_stop() {
             return Ok(None);
         }
-        sleep(tick.min(left));
-        tick = (tick * 2).min(TICK);
+        sleep(interval.min(remaining));
+        interval = (interval * 2).min(MAX_POLL_INTERVAL);
     }
 }
 
-/// Ends a program and what it started.
-fn stop(child: &mut Child) {
+fn kill_group(child: &mut Child) {
     use rustix::process::{Pid, Signal, kill_process_group};
     let group = Pid::from_child(child);
-    // Each fails only where everything has ended by itself.
+    // Sending a signal fails only if the whole group has already exited.
     let _ = kill_process_group(group, Signal::TERM);
-    drop(wait(child, GRACE, &|| false));
+    drop(wait(child, GRACE_PERIOD, &|| false));
     let _ = kill_process_group(group, Signal::KILL);
     drop(child.wait());
 }
@@ -106,7 +115,6 @@ fn stop(child: &mut Child) {
 mod tests {
     use super::*;
 
-    /// Returns a shell that runs a line.
     fn sh(line: &str) -> Command {
         let mut command = Command::new("sh");
         command.args(["-c", line]);
@@ -114,36 +122,36 @@ mod tests {
     }
 
     #[test]
-    fn tells_how_it_ended_and_what_it_said() {
-        let ended = run(sh("echo out; echo err >&2; exit 3"), Duration::from_secs(20), 1 << 10).unwrap();
-        assert_eq!((ended.end, ended.output.as_str(), ended.errors.as_str()), (End::Failure, "out\n", "err\n"));
+    fn reports_the_exit_reason_and_both_streams() {
+        let result = run(sh("echo out; echo err >&2; exit 3"), Duration::from_secs(20), 1 << 10).unwrap();
+        assert_eq!((result.end, result.output.as_str(), result.errors.as_str()), (End::Failure, "out\n", "err\n"));
         assert_eq!(run(sh("true"), Duration::from_secs(20), 1 << 10).unwrap().end, End::Success);
         assert_eq!(run(sh("exec cat /dev/zero"), Duration::from_secs(20), 1 << 10).unwrap().end, End::TooMuch);
         assert_eq!(run(sh("kill $$"), Duration::from_secs(20), 1 << 10).unwrap().end, End::Signal);
-        assert!(run(Command::new("/nonexistent/git"), GRACE, 1 << 10).is_err());
+        assert!(run(Command::new("/nonexistent/git"), GRACE_PERIOD, 1 << 10).is_err());
     }
 
     #[test]
-    fn ends_the_whole_group_when_the_time_is_over() {
-        let ended = run(sh("sh -c 'echo $$; exec sleep 600' & wait"), Duration::from_millis(300), 1 << 10).unwrap();
-        assert_eq!(ended.end, End::TimeOver);
-        let pid: i32 = ended.output.trim().parse().unwrap();
-        let until = Instant::now() + Duration::from_secs(5);
+    fn a_timeout_kills_the_whole_process_group() {
+        let result = run(sh("sh -c 'echo $$; exec sleep 600' & wait"), Duration::from_millis(300), 1 << 10).unwrap();
+        assert_eq!(result.end, End::TimeOver);
+        let pid: i32 = result.output.trim().parse().unwrap();
+        let deadline = Instant::now() + Duration::from_secs(5);
         while rustix::process::test_kill_process(rustix::process::Pid::from_raw(pid).unwrap()).is_ok() {
             let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
             if state.is_empty() || state.contains(") Z ") {
                 break;
             }
-            assert!(Instant::now() < until, "the child of the child still runs");
+            assert!(Instant::now() < deadline, "the child of the child still runs");
             sleep(Duration::from_millis(5));
         }
     }
 
     #[test]
-    fn is_not_held_up_by_a_child_that_keeps_the_streams() {
+    fn does_not_wait_for_a_child_that_keeps_the_streams_open() {
         let start = Instant::now();
-        let ended = run(sh("sleep 20 & echo done"), Duration::from_secs(20), 1 << 10).unwrap();
-        assert_eq!((ended.end, ended.output.as_str()), (End::Success, "done\n"));
+        let result = run(sh("sleep 20 & echo done"), Duration::from_secs(20), 1 << 10).unwrap();
+        assert_eq!((result.end, result.output.as_str()), (End::Success, "done\n"));
         assert!(start.elapsed() < Duration::from_secs(10));
     }
 }

@@ -1,4 +1,4 @@
-//! What is to be built, and what a build gave, whoever builds.
+//! The input and output of a build, shared by the built-in builder and the external program.
 
 use super::Extent;
 use crate::discovery::{Controller, Root};
@@ -7,20 +7,18 @@ use crate::kustomize::restrict::Restrictor;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
-/// One build.
-pub(super) struct Task<'a> {
-    /// The tree.
+pub(super) struct BuildTask<'a> {
     pub(super) files: &'a dyn Files,
     pub(super) root: &'a RepoPath,
-    /// What it may read.
+    /// Limits the files that the kustomization may read.
     pub(super) restrictor: Restrictor,
-    /// Whether the tree is the machine's, not a repository's.
-    pub(super) is_machine: bool,
-    /// How far it goes.
+    /// Whether `files` is the local file system instead of a Git tree.
+    pub(super) is_local: bool,
+    /// The phase after which the build stops.
     pub(super) extent: Extent,
 }
 
-/// An object of a build with the text it was printed as.
+/// One object in the output of a build.
 #[derive(Debug, Clone, PartialEq)]
 pub struct BuiltObject {
     pub object: Object,
@@ -28,33 +26,34 @@ pub struct BuiltObject {
     pub text: String,
 }
 
-/// What a build gave.
 #[derive(Debug, Clone, Default, PartialEq)]
+// RENAME: BuildOutput
 pub struct Built {
     /// The objects in the order they were printed.
     pub objects: Vec<BuiltObject>,
-    /// Everything that was printed.
+    /// The complete YAML stream.
     pub text: String,
 }
 
 impl Built {
-    /// Returns the objects as the controller applies them: Flux puts them into `spec.targetNamespace` and fills in variables.
-    /// Their texts stay as they were printed.
+    /// Makes the changes that Flux makes after a build: sets `spec.targetNamespace` and substitutes variables.
+    /// The `text` fields are not updated.
     #[must_use]
+    // RENAME: with_flux_changes
     pub fn applied(mut self, root: &Root) -> Self {
         let Some(owner) = root.owners().find(|owner| owner.controller == Controller::Flux) else { return self };
         for BuiltObject { object, text } in &mut self.objects {
             let namespace = owner.namespace.as_ref().filter(|_| object.id.namespace.is_some());
-            let by = owner.substitutes.as_ref().filter(|_| text.contains('$'));
-            if namespace.is_none() && by.is_none() {
+            let variables = owner.substitutes.as_ref().filter(|_| text.contains('$'));
+            if namespace.is_none() && variables.is_none() {
                 continue;
             }
             let mut value = std::mem::take(&mut object.value);
             if let Some(namespace) = namespace {
                 value["metadata"]["namespace"] = namespace.as_str().into();
             }
-            if let Some(by) = by {
-                by.fill(&mut value);
+            if let Some(variables) = variables {
+                variables.fill(&mut value);
             }
             *object = Object::new(value);
         }

@@ -1,5 +1,7 @@
-//! Two builds of one root held against each other: the first object and path that differ. Probes have no order: a build
-//! fixes it at its end, so their documents are held against each other by object.
+//! Compares the output of the built-in builder with that of the external program, for `--builder verify`.
+//!
+//! In a partial build (see [`Extent`]), only the built-in builder really stops early. The program still runs the last
+//! steps, which drop local objects and update references to renamed ones. These effects and the order are ignored.
 
 use std::collections::BTreeSet;
 
@@ -9,91 +11,90 @@ use super::Extent;
 use super::built::{Built, BuiltObject};
 use crate::model::object::below;
 
-/// What marks an object that is for the build alone.
-const LOCAL: &str = "/metadata/annotations/config.kubernetes.io~1local-config";
+/// Marks an object that kustomize uses during the build but leaves out of the output.
+const LOCAL_CONFIG_ANNOTATION: &str = "/metadata/annotations/config.kubernetes.io~1local-config";
 
-/// Returns where two builds differ.
-pub(super) fn difference(ours: &Built, program: &Built, extent: Extent) -> Option<String> {
-    if ours.text == program.text {
+/// Describes the first difference between the two builds.
+pub(super) fn find_difference(builtin: &Built, program: &Built, extent: Extent) -> Option<String> {
+    if builtin.text == program.text {
         return None;
     }
-    let names = mended(program, extent);
-    let ours = documents(ours, extent);
-    let program = documents(program, extent);
-    for index in 0..ours.len().max(program.len()) {
-        let a = ours.get(index);
-        let b = program.get(index);
-        let id = a.or(b).map(|built| built.object.id.to_string()).unwrap_or_default();
-        match (a, b) {
-            (Some(a), Some(b)) if a.text == b.text => {}
-            (Some(a), Some(b)) if a.object.id != b.object.id => {
-                return Some(format!("`{id}` built in, `{}` by the program", b.object.id));
+    let names = updated_reference_names(program, extent);
+    let builtin = comparable_objects(builtin, extent);
+    let program = comparable_objects(program, extent);
+    for index in 0..builtin.len().max(program.len()) {
+        let left = builtin.get(index);
+        let right = program.get(index);
+        let id = left.or(right).map(|built| built.object.id.to_string()).unwrap_or_default();
+        match (left, right) {
+            (Some(left), Some(right)) if left.text == right.text => {}
+            (Some(left), Some(right)) if left.object.id != right.object.id => {
+                return Some(format!("`{id}` built in, `{}` by the program", right.object.id));
             }
-            (Some(a), Some(b)) => match first_path(&a.object.value, &b.object.value, String::new(), &names) {
-                Some(path) => return Some(format!("`{id}` at `{path}`")),
-                None if a.object.value == b.object.value => return Some(format!("only the text of `{id}`")),
-                None => {}
-            },
+            (Some(left), Some(right)) => {
+                match first_different_path(&left.object.value, &right.object.value, String::new(), &names) {
+                    Some(path) => return Some(format!("`{id}` at `{path}`")),
+                    None if left.object.value == right.object.value => return Some(format!("only the text of `{id}`")),
+                    None => {}
+                }
+            }
             _ => return Some(format!("`{id}` is in only one build")),
         }
     }
     (extent == Extent::Whole).then(|| "the text between objects".to_owned())
 }
 
-/// Returns the documents of a build in its order, those of a probe by object.
-fn documents(built: &Built, extent: Extent) -> Vec<&BuiltObject> {
+fn comparable_objects(built: &Built, extent: Extent) -> Vec<&BuiltObject> {
     let mut documents: Vec<&BuiltObject> = built.objects.iter().collect();
     if extent != Extent::Whole {
-        documents.retain(|built| built.object.text(LOCAL).is_none_or(|value| value == "false"));
+        documents.retain(|built| built.object.text(LOCAL_CONFIG_ANNOTATION).is_none_or(|value| value == "false"));
         documents.sort_by_cached_key(|built| (built.object.id.to_string(), built.text.as_str()));
     }
     documents
 }
 
-/// Returns the names that a reference may have in the program's probe where ours still has the name from before.
-fn mended(program: &Built, extent: Extent) -> BTreeSet<&str> {
-    // The program cannot stop at a point: its probe is the whole build of a root cut short. So its end has run, which
-    // mends references to objects that a base renamed and drops the local ones; the built-in probe stops before that.
+/// Returns the names that the program may have written into references during a partial build.
+fn updated_reference_names(program: &Built, extent: Extent) -> BTreeSet<&str> {
     let names = program.objects.iter().map(|built| built.object.id.name.as_str());
     if extent == Extent::Whole { BTreeSet::new() } else { names.collect() }
 }
 
-/// Returns the JSON pointer of the first difference of two values, but for references that the program mended.
-fn first_path(a: &Value, b: &Value, path: String, names: &BTreeSet<&str>) -> Option<String> {
-    match (a, b) {
-        (Value::Object(x), Value::Object(y)) => x.keys().chain(y.keys()).find_map(|key| {
-            let [x, y] = [x, y].map(|fields| fields.get(key).unwrap_or(&Value::Null));
-            first_path(x, y, below(&path, key), names)
+/// Returns the JSON pointer of the first difference. Ignores a string that became one of `names` by a prefix or suffix.
+fn first_different_path(left: &Value, right: &Value, path: String, names: &BTreeSet<&str>) -> Option<String> {
+    match (left, right) {
+        (Value::Object(left), Value::Object(right)) => left.keys().chain(right.keys()).find_map(|key| {
+            let [left, right] = [left, right].map(|fields| fields.get(key).unwrap_or(&Value::Null));
+            first_different_path(left, right, below(&path, key), names)
         }),
-        (Value::Array(x), Value::Array(y)) if x.len() == y.len() => {
-            (0..x.len()).find_map(|index| first_path(&x[index], &y[index], format!("{path}/{index}"), names))
-        }
-        (Value::String(x), Value::String(y)) if names.contains(y.as_str()) && y.contains(x) => None,
-        _ => (a != b).then_some(path),
+        (Value::Array(left), Value::Array(right)) if left.len() == right.len() => (0..left.len())
+            .find_map(|index| first_different_path(&left[index], &right[index], format!("{path}/{index}"), names)),
+        (Value::String(left), Value::String(right)) if names.contains(right.as_str()) && right.contains(left) => None,
+        _ => (left != right).then_some(path),
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::output::read;
+    use super::super::output::parse;
     use super::*;
 
     #[test]
-    fn names_object_and_path() {
-        let built = |text: &str| read(text.to_owned()).unwrap();
-        let a = built("apiVersion: v1\ndata:\n  a/b: \"1\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
-        let b = built("apiVersion: v1\ndata:\n  a/b: \"2\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
-        assert_eq!(difference(&a, &b, Extent::Whole).unwrap(), "`ConfigMap x` at `/data/a~1b`");
-        assert_eq!(difference(&a, &a, Extent::Whole), None);
-        assert_eq!(difference(&a, &built(""), Extent::Whole).unwrap(), "`ConfigMap x` is in only one build");
+    fn reports_the_object_and_path_that_differ() {
+        let built = |text: &str| parse(text.to_owned()).unwrap();
+        let left = built("apiVersion: v1\ndata:\n  a/b: \"1\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
+        let right = built("apiVersion: v1\ndata:\n  a/b: \"2\"\nkind: ConfigMap\nmetadata:\n  name: x\n");
+        assert_eq!(find_difference(&left, &right, Extent::Whole).unwrap(), "`ConfigMap x` at `/data/a~1b`");
+        assert_eq!(find_difference(&left, &left, Extent::Whole), None);
+        assert_eq!(find_difference(&left, &built(""), Extent::Whole).unwrap(), "`ConfigMap x` is in only one build");
     }
+
     #[test]
-    fn probes_are_sets() {
+    fn order_matters_only_in_whole_builds() {
         let document = |name: &str| format!("apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: {name}\n");
-        let built = |names: [&str; 2]| read(names.map(document).join("---\n")).unwrap();
-        assert_eq!(difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Patched), None);
-        assert!(difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Whole).is_some());
-        let difference = difference(&built(["x", "y"]), &built(["z", "x"]), Extent::Accumulated);
+        let built = |names: [&str; 2]| parse(names.map(document).join("---\n")).unwrap();
+        assert_eq!(find_difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Patched), None);
+        assert!(find_difference(&built(["x", "y"]), &built(["y", "x"]), Extent::Whole).is_some());
+        let difference = find_difference(&built(["x", "y"]), &built(["z", "x"]), Extent::Accumulated);
         assert_eq!(difference.unwrap(), "`ConfigMap y` built in, `ConfigMap z` by the program");
     }
 }

@@ -1,5 +1,6 @@
-//! A root written to a temporary folder: only the files and links its build reads, under the paths they have in the
-//! repository. Links stay links, so that the program's load restrictor sees what it would see in a checkout.
+//! Copies the files that a root's build reads to a temporary folder, so that the external program can build it.
+//!
+//! Paths and symbolic links are preserved, so the program's load restrictor behaves as it would in a checkout.
 
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -17,67 +18,65 @@ use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
-/// An exported root; removed when dropped.
-pub(super) struct Export {
-    /// The temporary folder.
+/// The temporary copy of a root. It is deleted on drop.
+pub(super) struct ExportedRoot {
     folder: TempDir,
-    /// The same folder as the program will name it.
-    real: PathBuf,
-    /// The root's folder, inside the tree.
+    /// The path of `folder` without symbolic links, as it appears in the program's messages.
+    canonical_path: PathBuf,
     root: RepoPath,
-    /// The root's kustomization file and its content.
-    kustomization: (RepoPath, Kustomization),
+    kustomization_file: RepoPath,
+    kustomization: Kustomization,
 }
 
-impl Export {
-    /// Writes what a build of `root` reads.
-    pub(super) fn of(files: &dyn Files, root: &RepoPath) -> anyhow::Result<Self> {
-        let needed = closure(files, root)?;
+impl ExportedRoot {
+    pub(super) fn create(files: &dyn Files, root: &RepoPath) -> anyhow::Result<Self> {
+        let inputs = closure(files, root)?;
         let root = resolve(files, root)?.map_or_else(|| root.clone(), |resolved| resolved.real);
         let Some(file) = kustomization::in_folder(files, &root)? else {
             return Err(refused(format!("folder `{root}` has no kustomization")).into());
         };
         let real_file = resolve(files, &file)?.map_or_else(|| file.clone(), |resolved| resolved.real);
         let kustomization = Kustomization::parse(&file, &read(files, &real_file)?)?;
-        let folder = written(tempfile::tempdir())?;
-        let real = written(folder.path().canonicalize())?;
-        let export = Self { folder, real, root, kustomization: (file, kustomization) };
-        for path in &needed {
+
+        let folder = with_write_context(tempfile::tempdir())?;
+        let canonical_path = with_write_context(folder.path().canonicalize())?;
+        let export = Self { folder, canonical_path, root, kustomization_file: file, kustomization };
+        for path in &inputs {
             export.write(files, path).with_context(|| format!("failed to export `{path}`"))?;
         }
-        for made in [export.top(), export.home().to_owned()] {
-            written(fs::create_dir_all(made))?;
+        for dir in [export.top(), export.home().to_owned()] {
+            with_write_context(fs::create_dir_all(dir))?;
         }
         Ok(export)
     }
 
-    /// Returns the top of the exported tree.
+    /// Returns the folder that corresponds to the top of the repository.
     pub(super) fn top(&self) -> PathBuf {
-        self.real.join("tree")
+        self.canonical_path.join("tree")
     }
 
-    /// Returns the exported root.
+    /// Returns the folder to build.
     pub(super) fn root(&self) -> PathBuf {
         self.top().join(self.root.as_str())
     }
 
-    /// Returns an empty folder for the program.
+    /// Returns a home folder for the program that contains no configuration.
     pub(super) fn home(&self) -> &Path {
         self.folder.path()
     }
 
-    /// Writes the root's kustomization again, as JSON, which is YAML too.
+    /// Replaces the root's kustomization. It is written as JSON, which is valid YAML.
     pub(super) fn rewrite(&self, change: impl FnOnce(&Kustomization) -> Value) -> anyhow::Result<()> {
-        let (file, kustomization) = &self.kustomization;
-        let path = self.top().join(file.as_str());
-        let text = change(kustomization).to_string();
-        // The file may be a link to another kustomization's: that one stays as it is.
+        let path = self.top().join(self.kustomization_file.as_str());
+        let text = change(&self.kustomization).to_string();
+
+        // Remove the file first: it may be a link to another kustomization, which must not change.
         let removed = fs::remove_file(&path);
-        written(removed.and_then(|()| fs::write(&path, text)))
+        with_write_context(removed.and_then(|()| fs::write(&path, text)))
     }
 
-    /// Returns a message of the program with paths of the repository.
-    pub(super) fn in_repository(&self, message: &str) -> String {
+    /// Makes the paths in a message from the program relative to the repository.
+    pub(super) fn strip_temporary_paths(&self, message: &str) -> String {
         let top = self.top();
         let top = top.to_string_lossy();
         message.replace(&format!("{top}/"), "").replace(top.as_ref(), ".")
@@ -85,23 +84,22 @@ impl Export {
 
     /// Writes one file or link.
     fn write(&self, files: &dyn Files, path: &RepoPath) -> anyhow::Result<()> {
-        let to = self.top().join(path.as_str());
-        if let Some(parent) = to.parent() {
-            written(fs::create_dir_all(parent))?;
+        let destination = self.top().join(path.as_str());
+        if let Some(parent) = destination.parent() {
+            with_write_context(fs::create_dir_all(parent))?;
         }
         if let Some(Entry::Link { target }) = files.entry(path.as_str())? {
-            return written(symlink(&target, &to));
+            return with_write_context(symlink(&target, &destination));
         }
         let bytes = read(files, path)?;
-        // kubectl 1.32 neither refuses such files nor ends: it takes all time and memory it gets.
+        // kubectl 1.32 expands nested YAML aliases until it runs out of time or memory.
         if let Ok(text) = encoding::text(&bytes) {
             yaml::check_aliases(&text)?;
         }
-        written(fs::write(to, bytes))
+        with_write_context(fs::write(destination, bytes))
     }
 }
 
-/// Returns what a write to the temporary folder gave.
-fn written<T>(result: std::io::Result<T>) -> anyhow::Result<T> {
+fn with_write_context<T>(result: std::io::Result<T>) -> anyhow::Result<T> {
     result.map_err(|error| outside(error.to_string())).context("failed to write a temporary copy of the root")
 }

@@ -1,5 +1,4 @@
-//! A folder of the machine as a tree of files, for `leeward build DIR`. The top is that of the file system, so that a
-//! kustomization may name folders beside it.
+//! Lets the builders read from the local file system, for `leeward build DIR`.
 
 use std::fs;
 use std::io::{self, ErrorKind, Read as _};
@@ -9,33 +8,31 @@ use std::sync::Arc;
 use crate::kustomize::FILE_BYTES;
 use crate::kustomize::files::{Entry, Files, ReadError};
 
-/// The files of the machine.
+/// The whole file system. Paths are relative to `/`, so that a kustomization can refer to folders outside of its own.
 #[derive(Debug, Clone, Copy, Default)]
+// RENAME: LocalFiles
 pub struct Folder;
 
-/// Returns the error of a path.
-fn fault(path: &str, error: &io::Error) -> ReadError {
+fn read_error(path: &str, error: &io::Error) -> ReadError {
     let reason = if error.kind() == ErrorKind::Other { error.to_string() } else { error.kind().to_string() };
     ReadError { path: format!("/{path}"), reason }
 }
 
-/// Returns the path on the machine.
 fn absolute(path: &str) -> PathBuf {
     Path::new("/").join(path)
 }
 
-/// Returns what lies at a path.
-fn entry(path: &Path) -> io::Result<Entry> {
+fn read_entry(path: &Path) -> io::Result<Entry> {
     let kind = fs::symlink_metadata(path)?.file_type();
     if kind.is_symlink() {
         let target = fs::read_link(path)?;
-        return Ok(Entry::Link { target: relative(path, &target) });
+        return Ok(Entry::Link { target: relative_link_target(path, &target) });
     }
     Ok(if kind.is_dir() { Entry::Folder } else { Entry::File { id: None } })
 }
 
-/// Returns a link's text seen from its folder; an absolute one is led over the top.
-fn relative(path: &Path, target: &Path) -> String {
+/// Converts an absolute link target into one that is relative to the link's folder.
+fn relative_link_target(path: &Path, target: &Path) -> String {
     let text = target.to_string_lossy();
     match text.strip_prefix('/') {
         Some(rest) => "../".repeat(path.components().count().saturating_sub(2)) + rest,
@@ -43,12 +40,12 @@ fn relative(path: &Path, target: &Path) -> String {
     }
 }
 
-/// Returns the bytes of a regular file. A pipe is not even opened: that would wait for a writer. What grows while it is read
-/// (or has no size, as below `/proc`) is read to the limit of a file at most.
-fn contents(path: &Path) -> io::Result<Vec<u8>> {
-    regular(&fs::metadata(path)?)?;
+/// Checks the file type before opening, because opening a pipe blocks until it has a writer. The size limit is applied
+/// while reading, because a file can grow, and those in `/proc` report no size.
+fn read_regular_file(path: &Path) -> io::Result<Vec<u8>> {
+    require_regular_file(&fs::metadata(path)?)?;
     let file = fs::File::open(path)?;
-    regular(&file.metadata()?)?;
+    require_regular_file(&file.metadata()?)?;
     let mut bytes = Vec::new();
     file.take(FILE_BYTES as u64 + 1).read_to_end(&mut bytes)?;
     if bytes.len() > FILE_BYTES {
@@ -57,33 +54,32 @@ fn contents(path: &Path) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Refuses pipes, sockets, devices and folders.
-fn regular(metadata: &fs::Metadata) -> io::Result<()> {
+fn require_regular_file(metadata: &fs::Metadata) -> io::Result<()> {
     if metadata.is_file() { Ok(()) } else { Err(io::Error::other("not a regular file")) }
 }
 
 impl Files for Folder {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
-        match entry(&absolute(path)) {
+        match read_entry(&absolute(path)) {
             Ok(entry) => Ok(Some(entry)),
             Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(None),
-            Err(error) => Err(fault(path, &error)),
+            Err(error) => Err(read_error(path, &error)),
         }
     }
 
     fn read(&self, path: &str) -> Result<Arc<[u8]>, ReadError> {
-        contents(&absolute(path)).map(Arc::from).map_err(|error| fault(path, &error))
+        read_regular_file(&absolute(path)).map(Arc::from).map_err(|error| read_error(path, &error))
     }
 
     fn list(&self, path: &str) -> Result<Vec<(String, Entry)>, ReadError> {
-        let mut names = Vec::new();
-        for found in fs::read_dir(absolute(path)).map_err(|error| fault(path, &error))? {
-            let found = found.map_err(|error| fault(path, &error))?;
-            let entry = entry(&found.path()).map_err(|error| fault(path, &error))?;
-            names.push((found.file_name().to_string_lossy().into_owned(), entry));
+        let mut entries = Vec::new();
+        for child in fs::read_dir(absolute(path)).map_err(|error| read_error(path, &error))? {
+            let child = child.map_err(|error| read_error(path, &error))?;
+            let entry = read_entry(&child.path()).map_err(|error| read_error(path, &error))?;
+            entries.push((child.file_name().to_string_lossy().into_owned(), entry));
         }
-        names.sort_by(|(a, _), (b, _)| a.cmp(b));
-        Ok(names)
+        entries.sort_by(|(a, _), (b, _)| a.cmp(b));
+        Ok(entries)
     }
 }
 
@@ -95,13 +91,13 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::builder::export::Export;
+    use crate::builder::export::ExportedRoot;
     use crate::builder::{Builder, Choice, Extent};
     use crate::kustomize::restrict::Restrictor;
     use crate::model::path::RepoPath;
 
-    /// What is said about a folder, by the built-in builder or by the export for a program, within a time.
-    fn said(folder: &Path, choice: Choice) -> String {
+    /// Returns the error from building `folder`, or from exporting it for the program. Panics if that hangs.
+    fn build_error(folder: &Path, choice: Choice) -> String {
         let root = RepoPath::parse(folder.to_str().expect("UTF-8").trim_start_matches('/')).expect("a path");
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || {
@@ -109,7 +105,7 @@ mod tests {
                 Choice::Builtin => {
                     Builder::new(choice, None).build(&Folder, &root, Restrictor::None, Extent::Whole).err()
                 }
-                _ => Export::of(&Folder, &root).err(),
+                _ => ExportedRoot::create(&Folder, &root).err(),
             };
             sender.send(format!("{:#}", error.expect("it is refused"))).expect("the test waits");
         });
@@ -118,12 +114,12 @@ mod tests {
 
     #[test]
     fn reads_no_pipes_devices_or_endless_files() {
-        let made = tempfile::tempdir().unwrap();
-        let folder = made.path().canonicalize().unwrap();
+        let temp_dir = tempfile::tempdir().unwrap();
+        let folder = temp_dir.path().canonicalize().unwrap();
         assert!(Command::new("mkfifo").arg(folder.join("pipe")).status().unwrap().success());
         fs::File::create(folder.join("sparse")).unwrap().set_len(1 << 40).unwrap();
         std::os::unix::fs::symlink("/dev/zero", folder.join("zero")).unwrap();
-        for (entry, want) in [
+        for (entry, expected) in [
             ("pipe", "not a regular file"),
             ("zero", "not a regular file"),
             ("sparse", "passes the limit of 33554432 bytes in one file"),
@@ -131,15 +127,15 @@ mod tests {
             for text in [format!("resources: [{entry}]"), format!("resources: []\npatches: [{{path: {entry}}}]")] {
                 fs::write(folder.join("kustomization.yaml"), &text).unwrap();
                 for choice in [Choice::Builtin, Choice::Binary] {
-                    let said = said(&folder, choice);
-                    assert!(said.contains(want), "{text}, {choice:?}: {said}");
+                    let message = build_error(&folder, choice);
+                    assert!(message.contains(expected), "{text}, {choice:?}: {message}");
                 }
             }
             fs::remove_file(folder.join("kustomization.yaml")).unwrap();
             fs::rename(folder.join(entry), folder.join("kustomization.yaml")).unwrap();
             for choice in [Choice::Builtin, Choice::Binary] {
-                let said = said(&folder, choice);
-                assert!(said.contains(want), "{entry} as the kustomization, {choice:?}: {said}");
+                let message = build_error(&folder, choice);
+                assert!(message.contains(expected), "{entry} as the kustomization, {choice:?}: {message}");
             }
             let read = Folder.read(folder.join("kustomization.yaml").to_str().unwrap());
             assert!(read.is_err(), "{entry}");

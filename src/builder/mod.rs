@@ -1,9 +1,7 @@
-//! Who builds a root: the built-in builder, and for what it does not support the program, `kustomize` or `kubectl kustomize`.
+//! Builds kustomizations, with the built-in implementation or with an external program (`kustomize` or `kubectl`).
 //!
-//! `builtin` asks the room `kustomize`; `program` finds the program and runs it (`export` writes the files that the root
-//! needs, `extent` leaves fields of the root out for probes, `run` keeps the program off the network and within its time);
-//! `compare` holds the two against each other. Must never take one result for the other in silence:
-//! [`Builder::describe`] says who built.
+//! By default, the program runs only for features that the built-in builder lacks. Their output can differ, so
+//! [`Builder`] records which one it used, and reports show that.
 
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeSet;
@@ -18,34 +16,34 @@ use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::kustomize::{BuildError, Cache, Version};
 use crate::model::path::RepoPath;
+use crate::suggestion::Hint;
 
 mod built;
 mod builtin;
 mod compare;
-mod deployed;
+mod controller_version;
+mod error_message;
 mod export;
 mod extent;
 mod folder;
-mod message;
 mod output;
 mod program;
-mod run;
+mod sandbox;
 
 pub use crate::kustomize::Extent;
 pub use built::{Built, BuiltObject};
 pub use folder::Folder;
 
-use built::Task;
-use program::Program;
+use built::BuildTask;
+use program::KustomizeProgram;
 
-/// How long one build may take unless told otherwise.
-const DEADLINE: Duration = Duration::from_mins(1);
-/// What a person does where the program is needed and is not there.
-const INSTALL: &str = "install `kustomize` or `kubectl`";
+const DEFAULT_TIMEOUT: Duration = Duration::from_mins(1);
+const INSTALL_HINT: &str = "install `kustomize` or `kubectl`";
 
-/// Who builds.
+/// Selects the kustomize implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
+// RENAME: BuilderChoice
 pub enum Choice {
     /// The built-in builder, or `kustomize` or `kubectl` if it lacks a feature.
     #[default]
@@ -58,95 +56,98 @@ pub enum Choice {
     Verify,
 }
 
-/// Builds roots; remembers what it parsed, and who built.
+/// Builds roots (folders with a kustomization), and caches parsed files between builds.
 pub struct Builder {
-    /// Who is to build.
     choice: Choice,
-    /// The folders in which the program is looked for.
-    path: Option<OsString>,
-    /// How long one run of the program may take.
-    deadline: Duration,
-    /// Where the files that are built lie for a person too.
-    checkout: Option<String>,
-    /// The program, once it was looked for.
-    binary: OnceCell<Option<Program>>,
-    /// What was parsed in this run, by blob.
+    /// The value of `PATH` in which to look for the program.
+    search_path: Option<OsString>,
+    /// The time limit for one run of the program.
+    timeout: Duration,
+    /// The root's absolute path, if it is built from the file system instead of from Git.
+    local_folder: Option<String>,
+    program: OnceCell<Option<KustomizeProgram>>,
+    /// Parsed files, by Git blob id.
     cache: Arc<Cache>,
-    /// Who built so far.
-    used: RefCell<BTreeSet<String>>,
-    /// The version that the built-in builder follows if the output depends on it.
+    /// A description of each implementation that has built a root.
+    used_builders: RefCell<BTreeSet<String>>,
+    /// The kustomize version that the built-in builder emulates. It is looked up only if the output depends on it.
     version: OnceCell<Version>,
-    /// What depended on it.
+    /// The features in the built roots that kustomize versions treat differently.
     differences: RefCell<BTreeSet<&'static str>>,
 }
 
 impl Builder {
-    /// Returns a builder that looks for the program, where it needs one, in the folders of a `PATH`.
-    pub fn new(choice: Choice, path: Option<&OsStr>) -> Self {
+    /// `search_path` has the format of `PATH`. It is searched when the program is first needed.
+    pub fn new(choice: Choice, search_path: Option<&OsStr>) -> Self {
         Self {
             choice,
-            path: path.map(OsStr::to_owned),
-            deadline: DEADLINE,
-            checkout: None,
-            binary: OnceCell::new(),
+            search_path: search_path.map(OsStr::to_owned),
+            timeout: DEFAULT_TIMEOUT,
+            local_folder: None,
+            program: OnceCell::new(),
             cache: Arc::default(),
-            used: RefCell::default(),
+            used_builders: RefCell::default(),
             version: OnceCell::new(),
             differences: RefCell::default(),
         }
     }
 
-    /// Returns the builder with another deadline for each run of the program.
+    /// Sets the time limit for each run of the program.
     #[must_use]
-    pub fn with_deadline(mut self, deadline: Duration) -> Self {
-        self.deadline = deadline;
+    // RENAME: with_timeout
+    pub fn with_deadline(mut self, timeout: Duration) -> Self {
+        self.timeout = timeout;
         self
     }
 
-    /// Returns the builder for a folder that a person can type: hints name it.
+    /// Declares that the root is `folder` on the file system, so that hints can refer to it.
     #[must_use]
+    // RENAME: with_local_folder
     pub fn with_checkout(mut self, folder: String) -> Self {
-        self.checkout = Some(folder);
+        self.local_folder = Some(folder);
         self
     }
 
-    /// Returns a builder for another thread, which shares what is parsed.
+    /// Returns a builder for another thread, with the same settings and cache.
     #[must_use]
+    // RENAME: fork
     pub fn twin(&self) -> Self {
         Self {
-            deadline: self.deadline,
-            checkout: self.checkout.clone(),
+            timeout: self.timeout,
+            local_folder: self.local_folder.clone(),
             cache: Arc::clone(&self.cache),
-            ..Self::new(self.choice, self.path.as_deref())
+            ..Self::new(self.choice, self.search_path.as_deref())
         }
     }
 
-    /// Takes in who built for a twin.
-    pub fn take_in(&self, twin: Self) {
-        self.used.borrow_mut().extend(twin.used.into_inner());
-        self.differences.borrow_mut().extend(twin.differences.into_inner());
-        if let Some(version) = twin.version.into_inner() {
-            // Both read the same repository.
-            let _known = self.version.set(version);
+    /// Adds the records of a builder from [`Self::fork`] to this one.
+    // RENAME: merge_fork
+    pub fn take_in(&self, fork: Self) {
+        self.used_builders.borrow_mut().extend(fork.used_builders.into_inner());
+        self.differences.borrow_mut().extend(fork.differences.into_inner());
+        if let Some(version) = fork.version.into_inner() {
+            // Both builders read the same repository, so they found the same version.
+            let _already_set = self.version.set(version);
         }
-        if let Some(binary) = twin.binary.into_inner() {
-            // Where both looked for the program, both found the same.
-            let _known = self.binary.set(binary);
+        if let Some(program) = fork.program.into_inner() {
+            // Both builders have the same search path, so they found the same program.
+            let _already_set = self.program.set(program);
         }
     }
 
-    /// Returns who built so far, with versions, and why where it was not the built-in builder.
+    /// Lists the implementations used so far, with their versions and the reasons for any fallback.
     pub fn describe(&self) -> String {
-        self.used.borrow().iter().cloned().collect::<Vec<_>>().join(", ")
+        self.used_builders.borrow().iter().cloned().collect::<Vec<_>>().join(", ")
     }
 
-    /// Returns what a person has to know of who built: every use of the program in place of the built-in builder, and
-    /// of one whose output leeward does not know; and the version that the output depends on.
+    /// Returns notes for the user if the program replaced the built-in builder, if its version is unknown, or if the
+    /// output depends on the kustomize version.
     pub fn notes(&self) -> Vec<String> {
-        let is_foreign = self.foreign().is_some();
-        let is_noted = |who: &&String| *who != builtin::NAME && (self.choice != Choice::Verify || is_foreign);
+        let has_unknown_version = self.foreign().is_some();
+        let needs_note =
+            |name: &&String| *name != builtin::NAME && (self.choice != Choice::Verify || has_unknown_version);
         let mut notes: Vec<_> =
-            self.used.borrow().iter().filter(is_noted).map(|who| format!("built by {who}")).collect();
+            self.used_builders.borrow().iter().filter(needs_note).map(|name| format!("built by {name}")).collect();
         let differences: Vec<&str> = self.differences.borrow().iter().copied().collect();
         if !differences.is_empty() {
             let version = self.version.get().copied().unwrap_or_default().number();
@@ -158,16 +159,21 @@ impl Builder {
         notes
     }
 
-    /// Returns the program where it built and leeward does not know the output of its version.
+    /// Describes the program, if it was used and leeward does not know how its version behaves.
+    // RENAME: unknown_program
     pub fn foreign(&self) -> Option<String> {
-        let has_built = self.used.borrow().iter().any(|who| who != builtin::NAME);
-        self.binary.get()?.as_ref().filter(|binary| has_built && binary.known().is_none()).map(Program::describe)
+        let has_built = self.used_builders.borrow().iter().any(|name| name != builtin::NAME);
+        self.program
+            .get()?
+            .as_ref()
+            .filter(|program| has_built && program.known_version().is_none())
+            .map(KustomizeProgram::describe)
     }
 
-    /// Builds a root of a tree.
+    /// Builds the folder `root` in `files`.
     ///
     /// # Errors
-    /// Refuses what kustomize does not build; fails when the program is needed and is not there, or does not end in time.
+    /// Fails if the kustomization is invalid, or if the program is needed but is missing or times out.
     pub fn build(
         &self,
         files: &dyn Files,
@@ -175,113 +181,112 @@ impl Builder {
         restrictor: Restrictor,
         extent: Extent,
     ) -> anyhow::Result<Built> {
-        let _build = tracing::info_span!("build", %root);
-        let task = Task { files, root, restrictor, is_machine: self.checkout.is_some(), extent };
+        let _span = tracing::info_span!("build", %root);
+        let task = BuildTask { files, root, restrictor, is_local: self.local_folder.is_some(), extent };
         let built = match self.choice {
-            Choice::Auto => self.auto(&task),
-            Choice::Builtin => self.builtin(&task)?.map_err(|error| builtin::refusal(&error).into()),
-            Choice::Binary => self.binary(&task, "")?.map_err(Into::into),
-            Choice::Verify => self.verify(&task),
+            Choice::Auto => self.build_with_fallback(&task),
+            Choice::Builtin => self.build_builtin(&task)?.map_err(|error| builtin::to_failure(&error).into()),
+            Choice::Binary => self.build_with_program(&task, "")?.map_err(Into::into),
+            Choice::Verify => self.build_and_compare(&task),
         };
         built.with_context(|| format!("failed to build `{root}`"))
     }
 
-    /// Builds with the built-in builder, else with the program.
-    fn auto(&self, task: &Task) -> anyhow::Result<Built> {
-        match self.builtin(task)? {
+    fn build_with_fallback(&self, task: &BuildTask) -> anyhow::Result<Built> {
+        match self.build_builtin(task)? {
             Ok(built) => Ok(built),
             Err(error @ BuildError::Unsupported { .. }) => {
-                let why = builtin::refusal(&error);
-                // The program inflates charts only from the network, which it does not get.
+                let reason = builtin::to_failure(&error);
+                // The program would have to download the chart, but it runs without network access.
                 if builtin::is_chart(&error) {
-                    return Err(why.into());
+                    return Err(reason.into());
                 }
                 if self.program().is_none() {
-                    return Err(why.hint(INSTALL).into());
+                    return Err(reason.hint(INSTALL_HINT).into());
                 }
-                self.binary(task, &format!(", since {}", why.fact))?.map_err(Into::into)
+                self.build_with_program(task, &format!(", since {}", reason.fact))?.map_err(Into::into)
             }
             // A newer kustomize may know the field that is unknown here.
-            Err(error @ BuildError::Invalid { .. }) if self.program().is_some_and(Program::is_newer) => {
-                let why = builtin::refusal(&error);
-                self.binary(task, &format!(", since {}", why.fact))?.map_err(|_| why.into())
+            Err(error @ BuildError::Invalid { .. }) if self.program().is_some_and(KustomizeProgram::is_newer) => {
+                let reason = builtin::to_failure(&error);
+                self.build_with_program(task, &format!(", since {}", reason.fact))?.map_err(|_| reason.into())
             }
-            Err(error) => Err(builtin::refusal(&error).into()),
+            Err(error) => Err(builtin::to_failure(&error).into()),
         }
     }
 
-    /// Builds with both and compares.
-    fn verify(&self, task: &Task) -> anyhow::Result<Built> {
-        let ours = self.builtin(task)?.map_err(|error| (builtin::refusal(&error), error));
-        if let Err((mut refusal, BuildError::Unsupported { .. })) = ours {
+    fn build_and_compare(&self, task: &BuildTask) -> anyhow::Result<Built> {
+        let builtin_result = self.build_builtin(task)?.map_err(|error| (builtin::to_failure(&error), error));
+        if let Err((mut refusal, BuildError::Unsupported { .. })) = builtin_result {
             refusal.fact += ", so there is nothing to compare";
             return Err(refusal.into());
         }
-        let theirs = match (self.binary(task, ""), &ours) {
-            // What cannot even be exported is refused by both.
+        let program_result = match (self.build_with_program(task, ""), &builtin_result) {
+            // The files are too broken to be exported for the program, so both builders agree.
             (Err(error), Err((refusal, _))) if kind_of(&error) == Kind::Refused => return Err(refusal.clone().into()),
-            (theirs, _) => theirs?,
+            (program_result, _) => program_result?,
         };
-        let difference = match (ours, theirs) {
-            (Ok(ours), Ok(theirs)) => match compare::difference(&ours, &theirs, task.extent) {
-                None => return Ok(ours),
-                Some(difference) => difference,
-            },
+        let difference = match (builtin_result, program_result) {
+            (Ok(from_builtin), Ok(from_program)) => {
+                match compare::find_difference(&from_builtin, &from_program, task.extent) {
+                    None => return Ok(from_builtin),
+                    Some(difference) => difference,
+                }
+            }
             (Err((refusal, _)), Err(_)) => return Err(refusal.into()),
             (Err((refusal, _)), Ok(_)) => format!("only the built-in builder fails, {}", refusal.fact),
             (Ok(_), Err(refusal)) => format!("only the program fails, {}", refusal.fact),
         };
-        Err(refused(format!("the two builders differ: {difference}")).hint("--builder binary").into())
+        Err(refused(format!("the two builders differ: {difference}")).hint(Hint::flag("--builder", "binary")).into())
     }
 
-    /// Builds with the built-in builder. If the output depends on the version of kustomize, it follows
-    /// the version that Flux or Argo CD has.
-    fn builtin(&self, task: &Task) -> anyhow::Result<Result<Built, BuildError>> {
+    /// The inner error is the built-in builder's own. If the output depends on the kustomize version, the root is built
+    /// again as the right version.
+    fn build_builtin(&self, task: &BuildTask) -> anyhow::Result<Result<Built, BuildError>> {
         let (mut built, differences) = builtin::build(task, &self.cache, Version::default());
         if !differences.is_empty() {
-            let version = self.followed(task)?;
+            let version = self.version_to_emulate(task)?;
             if version != Version::default() {
                 (built, _) = builtin::build(task, &self.cache, version);
             }
             self.differences.borrow_mut().extend(differences);
         }
         let built = match built {
-            Ok(built) => builtin::read(built)?,
+            Ok(built) => builtin::convert_output(built)?,
             Err(error) => return Ok(Err(error)),
         };
-        self.used.borrow_mut().insert(builtin::NAME.to_owned());
+        self.used_builders.borrow_mut().insert(builtin::NAME.to_owned());
         Ok(Ok(built))
     }
 
-    /// Returns the version to follow: that of the program if the two are compared, else that of the controller.
-    fn followed(&self, task: &Task) -> anyhow::Result<Version> {
+    /// Returns the program's version if the builders are compared, and otherwise the version inside Flux or Argo CD.
+    fn version_to_emulate(&self, task: &BuildTask) -> anyhow::Result<Version> {
         if let Some(version) = self.version.get() {
             return Ok(*version);
         }
         let program = self.program().filter(|_| self.choice == Choice::Verify);
-        let version = match program.and_then(Program::known) {
+        let version = match program.and_then(KustomizeProgram::known_version) {
             Some(version) => version,
-            None => deployed::version(task).map_err(|error| outside(error.to_string()))?.unwrap_or_default(),
+            None => controller_version::detect(task).map_err(|error| outside(error.to_string()))?.unwrap_or_default(),
         };
         Ok(*self.version.get_or_init(|| version))
     }
 
-    /// Builds with the program.
-    fn binary(&self, task: &Task, why: &str) -> anyhow::Result<Result<Built, Failure>> {
-        let missing = || outside("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL);
-        let binary = self.program().ok_or_else(missing)?;
-        let built = binary.build(task)?;
+    /// The inner error means that the program rejected the kustomization. `reason` is appended to its description.
+    fn build_with_program(&self, task: &BuildTask, reason: &str) -> anyhow::Result<Result<Built, Failure>> {
+        let missing = || outside("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL_HINT);
+        let program = self.program().ok_or_else(missing)?;
+        let built = program.build(task)?;
         if built.is_ok() {
-            self.used.borrow_mut().insert(format!("{}{why}", binary.describe()));
+            self.used_builders.borrow_mut().insert(format!("{}{reason}", program.describe()));
         }
-        Ok(built.map_err(|failure| match &self.checkout {
-            Some(folder) => failure.hint(format!("{} {folder}", binary.name())),
+        Ok(built.map_err(|failure| match &self.local_folder {
+            Some(folder) => failure.hint(program.build_command().operand(folder)),
             None => failure,
         }))
     }
 
-    /// Returns the program, looked for once.
-    fn program(&self) -> Option<&Program> {
-        self.binary.get_or_init(|| Program::find(self.path.as_deref(), self.deadline)).as_ref()
+    fn program(&self) -> Option<&KustomizeProgram> {
+        self.program.get_or_init(|| KustomizeProgram::find(self.search_path.as_deref(), self.timeout)).as_ref()
     }
 }

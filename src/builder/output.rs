@@ -1,4 +1,4 @@
-//! What the program prints → objects.
+//! Parses the YAML stream that a build prints.
 
 use anyhow::Context as _;
 
@@ -6,27 +6,24 @@ use super::built::{Built, BuiltObject};
 use crate::model::object::Object;
 use crate::model::yaml;
 
-/// The line between documents; at the first column it is never part of one, since every document is a mapping.
-const BETWEEN: &str = "\n---\n";
+/// Every document is a mapping, so an unindented `---` is never part of one.
+const DOCUMENT_SEPARATOR: &str = "\n---\n";
 
-/// Reads the objects of a build.
-///
-/// # Errors
-/// Refuses output that is no YAML.
-pub(super) fn read(text: String) -> anyhow::Result<Built> {
+pub(super) fn parse(text: String) -> anyhow::Result<Built> {
     let mut objects = Vec::new();
-    for part in documents(&text) {
-        for value in yaml::documents(&part).context("failed to read what the build printed")? {
-            objects.push(BuiltObject { object: Object::new(value), text: part.clone() });
+    for document in split_documents(&text) {
+        for value in yaml::documents(&document).context("failed to read what the build printed")? {
+            objects.push(BuiltObject { object: Object::new(value), text: document.clone() });
         }
     }
     Ok(Built { objects, text })
 }
 
-/// Returns the documents of a build's text.
-pub(super) fn documents(text: &str) -> Vec<String> {
-    let whole = |part: &str| part.strip_suffix("---\n").filter(|_| part.ends_with(BETWEEN)).unwrap_or(part).to_owned();
-    text.split_inclusive(BETWEEN).map(whole).collect()
+pub(super) fn split_documents(text: &str) -> Vec<String> {
+    let strip_separator = |document: &str| {
+        document.strip_suffix("---\n").filter(|_| document.ends_with(DOCUMENT_SEPARATOR)).unwrap_or(document).to_owned()
+    };
+    text.split_inclusive(DOCUMENT_SEPARATOR).map(strip_separator).collect()
 }
 
 #[cfg(test)]
@@ -36,10 +33,10 @@ mod tests {
     #[test]
     fn each_object_keeps_its_text() {
         let text = "kind: A\nmetadata:\n  name: a\n---\nkind: B\nx: |\n  ---\n  y\n";
-        let built = read(text.into()).unwrap();
+        let built = parse(text.into()).unwrap();
         assert_eq!(built.objects.iter().map(|built| built.object.id.kind.as_str()).collect::<Vec<_>>(), ["A", "B"]);
         assert_eq!(built.objects[0].text, "kind: A\nmetadata:\n  name: a\n");
         assert_eq!(built.objects.iter().map(|built| built.text.as_str()).collect::<Vec<_>>().join("---\n"), text);
-        assert!(read(String::new()).unwrap().objects.is_empty());
+        assert!(parse(String::new()).unwrap().objects.is_empty());
     }
 }

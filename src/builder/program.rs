@@ -1,5 +1,6 @@
-//! The program that builds: where it is, which version it has, and a build by it on an exported tree of only what the root
-//! needs. Must never run on the user's work tree, and never let the program fetch.
+//! Finds and runs the external `kustomize` or `kubectl` program.
+//!
+//! It always runs on a temporary copy of the files, never in the user's work tree, and cannot download anything.
 
 use std::cell::OnceCell;
 use std::env;
@@ -13,52 +14,55 @@ use std::time::Duration;
 use anyhow::Context as _;
 use regex::Regex;
 
-use super::built::{Built, Task};
-use super::export::Export;
-use super::{Extent, extent, message, output, run};
+use super::built::{BuildTask, Built};
+use super::export::ExportedRoot;
+use super::{Extent, error_message, extent, output, sandbox};
 use crate::failure::{Failure, refused};
 use crate::kustomize::Version;
 use crate::kustomize::restrict::Restrictor;
 use crate::process::End;
+use crate::suggestion::SuggestedCommand;
 
-/// How long the program may take to say its version.
-const VERSION_DEADLINE: Duration = Duration::from_secs(10);
-/// What is said of a version whose output the built-in builder does not follow (docs/kustomize.md 1.6).
-const UNKNOWN: &str = "but leeward knows only the output of 5.5 to 5.8";
+const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
+/// Follows the name of a version that the built-in builder cannot emulate.
+const UNKNOWN_VERSION_NOTE: &str = "but leeward knows only the output of 5.5 to 5.8";
 
-/// A program that was found: `kustomize build`, or `kubectl kustomize`.
 #[derive(Debug)]
-pub(super) struct Program {
+pub(super) struct KustomizeProgram {
     is_kubectl: bool,
     path: PathBuf,
-    /// Its version, once asked for.
+    /// The kustomize version, queried on first use.
     version: OnceCell<Option<String>>,
-    /// How long one run may take.
-    deadline: Duration,
+    /// The time limit for one build.
+    timeout: Duration,
 }
 
-impl Program {
+impl KustomizeProgram {
     /// Finds `kustomize`, else `kubectl`, in the folders of a `PATH`; `None` if neither is there.
-    pub(super) fn find(path: Option<&OsStr>, deadline: Duration) -> Option<Self> {
+    pub(super) fn find(path: Option<&OsStr>, timeout: Duration) -> Option<Self> {
         [(false, "kustomize"), (true, "kubectl")].into_iter().find_map(|(is_kubectl, name)| {
             let mut folders = path.into_iter().flat_map(env::split_paths);
-            let found = folders.find_map(|folder| executable(&folder, name))?;
-            // It runs in another folder than ours. Links stay: some programs go by the name they are called by.
+            let found = folders.find_map(|folder| find_executable(&folder, name))?;
+            // The program runs in another folder. Links are not resolved, because some programs check their own name.
             let path = std::path::absolute(&found).unwrap_or(found);
-            Some(Self { is_kubectl, path, version: OnceCell::new(), deadline })
+            Some(Self { is_kubectl, path, version: OnceCell::new(), timeout })
         })
     }
 
-    /// Returns what a person types before a folder to build it.
-    pub(super) fn name(&self) -> &'static str {
-        if self.is_kubectl { "kubectl kustomize" } else { "kustomize build" }
+    /// Returns the command that a user would run to build a folder, without the folder.
+    pub(super) fn build_command(&self) -> SuggestedCommand {
+        if self.is_kubectl {
+            SuggestedCommand::kubectl("kustomize")
+        } else {
+            SuggestedCommand::program("kustomize").operand("build")
+        }
     }
 
-    /// Exports, runs the program, reads what it printed; the inner failure is the program's refusal.
-    pub(super) fn build(&self, task: &Task) -> anyhow::Result<Result<Built, Failure>> {
-        let export = Export::of(task.files, task.root)?;
+    /// The outer error means that the program could not run, and the inner one that it rejected the kustomization.
+    pub(super) fn build(&self, task: &BuildTask) -> anyhow::Result<Result<Built, Failure>> {
+        let export = ExportedRoot::create(task.files, task.root)?;
         if task.extent != Extent::Whole {
-            export.rewrite(|kustomization| extent::narrow(kustomization, task.extent))?;
+            export.rewrite(|kustomization| extent::remove_later_fields(kustomization, task.extent))?;
         }
         let restrictor = match task.restrictor {
             Restrictor::RootOnly => "LoadRestrictionsRootOnly",
@@ -67,59 +71,61 @@ impl Program {
         let mut command = Command::new(&self.path);
         command.arg(if self.is_kubectl { "kustomize" } else { "build" }).arg(export.root());
         command.arg("--load-restrictor").arg(restrictor).current_dir(export.top());
-        let ended = run::run(command, export.home(), self.deadline)
-            .with_context(|| format!("failed to run `{}`", self.name()))?;
-        if ended.end != End::Success {
-            return Ok(Err(refused(message::fact(&export.in_repository(ended.errors.trim())))));
+        let result = sandbox::run(command, export.home(), self.timeout)
+            .with_context(|| format!("failed to run `{}`", self.build_command()))?;
+        if result.end != End::Success {
+            return Ok(Err(refused(error_message::extract(&export.strip_temporary_paths(result.errors.trim())))));
         }
-        output::read(ended.output).map(Ok)
+        output::parse(result.output).map(Ok)
     }
 
-    /// Returns the name with the version, and what is to be known of that: `kubectl kustomize v5.5.0`.
+    /// Returns the name and version for reports, such as `kubectl kustomize v5.5.0`.
     pub(super) fn describe(&self) -> String {
         let name = if self.is_kubectl { "kubectl kustomize" } else { "kustomize" };
         let version = self.version().unwrap_or("of unknown version");
-        if self.known().is_some() { format!("{name} {version}") } else { format!("{name} {version}, {UNKNOWN}") }
+        if self.known_version().is_some() {
+            format!("{name} {version}")
+        } else {
+            format!("{name} {version}, {UNKNOWN_VERSION_NOTE}")
+        }
     }
 
-    /// Returns the version that the built-in builder follows to print the same, if it can.
-    pub(super) fn known(&self) -> Option<Version> {
+    /// Returns the program's version, if the built-in builder can emulate it.
+    pub(super) fn known_version(&self) -> Option<Version> {
         Version::of_release(self.version()?)
     }
 
-    /// Returns whether it is newer than the newest version that the built-in builder follows.
+    /// Returns whether the program is newer than every version that the built-in builder can emulate.
     pub(super) fn is_newer(&self) -> bool {
-        let number = |text: &str| -> Vec<u32> {
+        let components = |text: &str| -> Vec<u32> {
             text.trim_start_matches('v').split('.').map_while(|part| part.parse().ok()).collect()
         };
-        self.known().is_none() && self.version().is_some_and(|version| number(version) > vec![5, 8])
+        self.known_version().is_none() && self.version().is_some_and(|version| components(version) > vec![5, 8])
     }
 
-    /// Returns its version, asked for once.
     fn version(&self) -> Option<&str> {
-        let ask = || {
+        let query_version = || {
             let mut command = Command::new(&self.path);
             command.arg("version").args(self.is_kubectl.then_some("--client"));
             let home = tempfile::tempdir().ok()?;
-            let ended =
-                run::run(command, home.path(), VERSION_DEADLINE).ok().filter(|ended| ended.end == End::Success)?;
-            version_in(&ended.output)
+            let result =
+                sandbox::run(command, home.path(), VERSION_TIMEOUT).ok().filter(|result| result.end == End::Success)?;
+            parse_version(&result.output)
         };
-        self.version.get_or_init(ask).as_deref()
+        self.version.get_or_init(query_version).as_deref()
     }
 }
 
-/// Returns the version of Kustomize in what a program printed: `v5.5.0`, `Kustomize Version: v5.5.0`,
+/// Finds the kustomize version in output such as `v5.5.0`, `Kustomize Version: v5.5.0` or
 /// `{Version:kustomize/v4.5.7 …}`.
-fn version_in(text: &str) -> Option<String> {
+fn parse_version(text: &str) -> Option<String> {
     static VERSION: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r"(?:^|Kustomize Version:|kustomize/)\s*(v[0-9][^\s{}:/]*)").expect("the pattern is constant")
     });
     Some(VERSION.captures(text)?[1].to_owned())
 }
 
-/// Returns the program of a name in a folder.
-fn executable(folder: &Path, name: &str) -> Option<PathBuf> {
+fn find_executable(folder: &Path, name: &str) -> Option<PathBuf> {
     let path = folder.join(format!("{name}{}", env::consts::EXE_SUFFIX));
     let metadata = path.metadata().ok().filter(std::fs::Metadata::is_file)?;
     (metadata.permissions().mode() & 0o111 != 0).then_some(path)
@@ -132,34 +138,37 @@ mod tests {
     #[test]
     fn reads_the_version_that_each_program_prints() {
         let kubectl = "Client Version: v1.32.4\nKustomize Version: v5.5.0\n";
-        assert_eq!(version_in(kubectl).as_deref(), Some("v5.5.0"));
-        assert_eq!(version_in("v5.6.0\n").as_deref(), Some("v5.6.0"));
+        assert_eq!(parse_version(kubectl).as_deref(), Some("v5.5.0"));
+        assert_eq!(parse_version("v5.6.0\n").as_deref(), Some("v5.6.0"));
         let old = "{Version:kustomize/v4.5.7 GitCommit:56d82a8 BuildDate:2022}\n";
-        assert_eq!(version_in(old).as_deref(), Some("v4.5.7"));
-        assert_eq!(version_in("Client Version: v1.32.4\n"), None);
+        assert_eq!(parse_version(old).as_deref(), Some("v4.5.7"));
+        assert_eq!(parse_version("Client Version: v1.32.4\n"), None);
     }
 
     #[test]
-    fn another_version_is_remarked() {
-        let of = |version: Option<&str>| Program {
+    fn the_description_points_out_unknown_versions() {
+        let program = |version: Option<&str>| KustomizeProgram {
             is_kubectl: false,
             path: PathBuf::new(),
             version: version.map(str::to_owned).into(),
-            deadline: Duration::ZERO,
+            timeout: Duration::ZERO,
         };
-        for (version, want) in [
+        for (version, expected) in [
             (Some("v5.5.0"), "kustomize v5.5.0"),
             (Some("v5.6.1"), "kustomize v5.6.1"),
             (Some("v5.50.0"), "kustomize v5.50.0, but leeward knows only the output of 5.5 to 5.8"),
             (Some("v3.8.1"), "kustomize v3.8.1, but leeward knows only the output of 5.5 to 5.8"),
             (None, "kustomize of unknown version, but leeward knows only the output of 5.5 to 5.8"),
         ] {
-            assert_eq!((of(version).describe().as_str(), of(version).known().is_some()), (want, !want.contains(',')));
+            assert_eq!(
+                (program(version).describe().as_str(), program(version).known_version().is_some()),
+                (expected, !expected.contains(','))
+            );
         }
     }
 
     #[test]
-    fn finds_nothing_where_neither_is() {
-        assert!(Program::find(Some(OsStr::new("/nonexistent")), Duration::ZERO).is_none());
+    fn finds_no_program_in_a_missing_folder() {
+        assert!(KustomizeProgram::find(Some(OsStr::new("/nonexistent")), Duration::ZERO).is_none());
     }
 }

@@ -1,25 +1,25 @@
-//! The version of kustomize that deploys a repository: the one in the Flux or Argo CD whose image the repository names.
+//! Detects the kustomize version that deploys a repository, from the Flux or Argo CD image in its manifests.
 
 use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::built::Task;
+use super::built::BuildTask;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::{ReadError, Version};
 
-/// Returns the version, if the repository names one controller or several with the same.
-pub(super) fn version(task: &Task) -> Result<Option<Version>, ReadError> {
-    // In a work tree the files are those of the whole machine, and the repository begins at its `.git`.
+/// Returns `None` if the repository has no controller image, or several with different kustomize versions.
+pub(super) fn detect(task: &BuildTask) -> Result<Option<Version>, ReadError> {
+    // A local build sees the whole file system, so search only the enclosing Git work tree.
     let mut top = task.root.as_str();
     while !top.is_empty() && task.files.entry(&format!("{top}/.git"))?.is_none() {
-        top = top.rsplit_once('/').map_or("", |(above, _)| above);
+        top = top.rsplit_once('/').map_or("", |(parent, _)| parent);
     }
-    if top.is_empty() && task.is_machine { Ok(None) } else { in_folder(task.files, top) }
+    if top.is_empty() && task.is_local { Ok(None) } else { detect_in_folder(task.files, top) }
 }
 
-fn in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, ReadError> {
+fn detect_in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, ReadError> {
     let mut found = Vec::new();
     let mut folders = vec![top.to_owned()];
     while let Some(folder) = folders.pop() {
@@ -39,18 +39,18 @@ fn in_folder(files: &dyn Files, top: &str) -> Result<Option<Version>, ReadError>
     Ok(if let [version] = found[..] { Some(version) } else { None })
 }
 
-/// Returns the versions of kustomize in the controllers whose images a text names.
+/// Returns the kustomize version of each controller image in `text`.
 fn versions_in(text: &str) -> Vec<Version> {
     static IMAGE: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r"(fluxcd/kustomize-controller|argoproj/argocd):v([0-9]+)\.([0-9]+)")
             .expect("the pattern is constant")
     });
     let version = |image: regex::Captures<'_>| {
-        let number = (image[2].parse::<u32>().ok()?, image[3].parse::<u32>().ok()?);
-        // The first releases with 5.7, 5.8.1 and 5.8.3.
-        let since =
+        let release = (image[2].parse::<u32>().ok()?, image[3].parse::<u32>().ok()?);
+        // The first releases of each controller that contain kustomize 5.7, 5.8.1 and 5.8.3.
+        let first_releases =
             if image[1].starts_with("fluxcd") { [(1, 7), (1, 8), (u32::MAX, 0)] } else { [(3, 2), (3, 3), (3, 6)] };
-        Some(Version::ALL[since.iter().filter(|first| number >= **first).count()])
+        Some(Version::ALL[first_releases.iter().filter(|first| release >= **first).count()])
     };
     IMAGE.captures_iter(text).filter_map(version).collect()
 }
@@ -61,12 +61,12 @@ mod tests {
     use crate::kustomize::Memory;
 
     #[test]
-    fn a_controller_in_the_repository_names_the_version() {
-        let of = |files: [(&str, &str); 2]| in_folder(&Memory::from(files), "").unwrap();
+    fn detects_the_version_if_all_controller_images_agree() {
+        let detect_in = |files: [(&str, &str); 2]| detect_in_folder(&Memory::from(files), "").unwrap();
         let flux = ("clusters/a/gotk.yaml", "image: ghcr.io/fluxcd/kustomize-controller:v1.7.3");
-        assert_eq!(of([flux, ("notes.txt", "quay.io/argoproj/argocd:v3.6.4")]), Some(Version::V5_7));
-        assert_eq!(of([flux, ("argocd.yml", "image: quay.io/argoproj/argocd:v3.2.1")]), Some(Version::V5_7));
-        assert_eq!(of([flux, ("argocd.yml", "image: quay.io/argoproj/argocd:v3.6.4")]), None);
-        assert_eq!(of([("a.yaml", ""), ("b.yaml", "image: argoproj/argocd:v2.14.0")]), Some(Version::V5_6));
+        assert_eq!(detect_in([flux, ("notes.txt", "quay.io/argoproj/argocd:v3.6.4")]), Some(Version::V5_7));
+        assert_eq!(detect_in([flux, ("argocd.yml", "image: quay.io/argoproj/argocd:v3.2.1")]), Some(Version::V5_7));
+        assert_eq!(detect_in([flux, ("argocd.yml", "image: quay.io/argoproj/argocd:v3.6.4")]), None);
+        assert_eq!(detect_in([("a.yaml", ""), ("b.yaml", "image: argoproj/argocd:v2.14.0")]), Some(Version::V5_6));
     }
 }

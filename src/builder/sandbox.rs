@@ -1,0 +1,52 @@
+//! Runs `kustomize` or `kubectl` without network access or user configuration, and limits its time and output.
+
+use std::ffi::OsString;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use crate::failure::outside;
+use crate::process::{self, End, Ended};
+use crate::suggestion::Hint;
+
+const MAX_OUTPUT_BYTES: u64 = 256 << 20;
+
+/// Runs `command` with `home` as its home folder. A non-zero exit code is not an error.
+///
+/// # Errors
+/// Fails if the program cannot start, is killed by a signal, or exceeds a limit.
+pub(super) fn run(mut command: Command, home: &Path, timeout: Duration) -> anyhow::Result<Ended> {
+    isolate(&mut command, home);
+    let result = process::run(command, timeout, MAX_OUTPUT_BYTES)?;
+    let failure = match result.end {
+        End::Success | End::Failure => return Ok(result),
+        End::Signal => outside("was stopped by a signal"),
+        End::TooMuch => outside(format!("printed more than {} MiB", MAX_OUTPUT_BYTES >> 20)),
+        End::TimeOver => outside(format!("did not finish within {} s", timeout.as_secs_f32()))
+            .hint(Hint::flag("--timeout", 2 * timeout.as_secs().max(1))),
+    };
+    Err(failure.into())
+}
+
+/// Clears the environment except for the search path, and blocks downloads: Git may use no transport, and HTTP
+/// requests go to a proxy on a closed port.
+fn isolate(command: &mut Command, home: &Path) {
+    command.env_clear();
+    command.envs(["PATH", "SYSTEMROOT"].into_iter().filter_map(|name| Some((name, inherited_variable(name)?))));
+    let dead_proxy = "http://127.0.0.1:9";
+    command.envs([
+        ("GIT_ALLOW_PROTOCOL", "none"),
+        ("GIT_TERMINAL_PROMPT", "0"),
+        ("GIT_CONFIG_NOSYSTEM", "1"),
+        ("HTTP_PROXY", dead_proxy),
+        ("HTTPS_PROXY", dead_proxy),
+        ("KUBECONFIG", ""),
+        ("LC_ALL", "C"),
+    ]);
+    command.envs(["HOME", "USERPROFILE", "XDG_CONFIG_HOME", "TMPDIR", "TEMP", "TMP"].map(|name| (name, home)));
+}
+
+#[expect(clippy::disallowed_methods, reason = "the variable is only passed on to the program")]
+fn inherited_variable(name: &str) -> Option<OsString> {
+    std::env::var_os(name)
+}
