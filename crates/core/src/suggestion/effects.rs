@@ -50,8 +50,22 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
     match subcommand {
         Subcommand::Diagnose => &[("--save", &[Files]), ("--write-probe", &[Storage]), ("--as-target", &[Storage])],
         Subcommand::Plan => &[("--out", &[Files])],
-        Subcommand::Preview => &[("--comment", &[PullRequest])],
-        Subcommand::Propose => &[("--push", &[Remote]), ("--push-to", &[Remote]), ("--pr", &[Remote, PullRequest])],
+        Subcommand::Preview => &[
+            ("--comment", &[PullRequest]),
+            ("--github-output", &[Files]),
+            ("--github-step-summary", &[Files]),
+            ("--dotenv", &[Files]),
+            ("--annotations", &[Files]),
+        ],
+        Subcommand::Propose => &[
+            ("--push", &[Remote]),
+            ("--push-to", &[Remote]),
+            ("--pr", &[Remote, PullRequest]),
+            ("--github-output", &[Files]),
+            ("--github-step-summary", &[Files]),
+            ("--dotenv", &[Files]),
+            ("--annotations", &[Files]),
+        ],
         Subcommand::Verify => &[
             ("--verdict-out", &[Files]),
             ("--restore-manifest", &[Files]),
@@ -59,6 +73,10 @@ pub fn writing_flags(subcommand: Subcommand) -> &'static [(&'static str, &'stati
             ("--comment", &[PullRequest]),
             ("--reconcile", &[Cluster]),
             ("--test-backup", &[Cluster, Storage]),
+            ("--github-output", &[Files]),
+            ("--github-step-summary", &[Files]),
+            ("--dotenv", &[Files]),
+            ("--annotations", &[Files]),
         ],
         Subcommand::Backups
         | Subcommand::Build
