@@ -1,13 +1,15 @@
-//! The command line as typed: names, flags, help. Each field of a verb's arguments is a flag, see `cli::flags`.
-//! Scripts depend on these names (docs/command-line.md). Only parses: commands do the rest.
+//! Defines and parses the command line. [`crate::commands`] acts on the result.
+//!
+//! clap turns the doc comments of commands, flags and values into help text. Scripts depend on the names of flags and
+//! variables (see `docs/command-line.md`). Field names are clap's argument ids, which other modules refer to.
 
 mod backups;
 mod build;
-mod combine;
 mod diagnose;
-mod flags;
+mod flag_rules;
 mod help;
 mod key;
+mod parse;
 mod preview;
 mod probe;
 mod publish;
@@ -16,6 +18,9 @@ mod repeat;
 mod status;
 mod verify;
 mod withdraw;
+
+#[cfg(test)]
+mod tests;
 
 use std::path::{Path, PathBuf};
 
@@ -41,7 +46,7 @@ pub use status::{ClockArgs, StatusArgs, StatusForgeArgs, WhichArgs};
 pub use verify::{BackupArgs, ProposalArgs, SecretUse, VerifyArgs, VerifyLiveArgs, WaitArgs};
 pub use withdraw::WithdrawArgs;
 
-/// What `--version` prints; `-V` prints the first line.
+/// The output of `--version`. `-V` prints only the first line.
 const VERSION: &str = concat!(
     env!("CARGO_PKG_VERSION"),
     "\ncommit   ",
@@ -51,29 +56,35 @@ const VERSION: &str = concat!(
 
 /// Move the backups of Percona XtraDB Cluster when their storage fails, by pull request
 #[derive(Debug, Parser)]
-#[command(name = "leeward", version, long_version = VERSION, propagate_version = true, arg_required_else_help = true, mut_args = help::output, mut_subcommands = flags::flags)]
+#[command(name = "leeward", version, long_version = VERSION, propagate_version = true, arg_required_else_help = true)]
+#[command(mut_args = help::group_output_flag, mut_subcommands = help::arrange)]
 pub struct Cli {
-    /// What to do
     #[command(subcommand)]
+    // RENAME: command
     pub verb: Verb,
+
     /// Format of the answer
     #[arg(long, global = true, value_enum, default_value_t = Format::Text, env = "LEEWARD_FORMAT", hide_env = true)]
     pub format: Format,
+
     /// Print everything: all findings, differences, files and evidence
     #[arg(long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_DETAILS", hide_env = true)]
     pub details: bool,
+
     /// When to use colour
     #[arg(long, global = true, value_enum, default_value_t = Color::Auto, env = "LEEWARD_COLOR", hide_env = true)]
     pub color: Color,
+
     /// Show each request, build, wait and git run on stderr, with its time
     #[arg(short, long, global = true, value_parser = BoolishValueParser::new(), env = "LEEWARD_VERBOSE", hide_env = true)]
     pub verbose: bool,
+
     /// The current time, RFC 3339, so that a run can be repeated byte for byte
     #[arg(long, global = true, env = "LEEWARD_NOW", hide = true)]
     pub now: Option<Timestamp>,
 }
 
-/// Format of the answer.
+/// The output format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     /// For people: what is needed for the next decision
@@ -98,8 +109,8 @@ pub enum Color {
     Never,
 }
 
-/// The verbs.
 #[derive(Debug, Subcommand)]
+// RENAME: CliCommand
 pub enum Verb {
     /// Show a recovery on a small GitOps repository in a temporary folder
     Demo(DemoArgs),
@@ -137,13 +148,13 @@ pub enum Verb {
     },
     /// Print the manual page
     Man,
-    /// No verb at all: say where things stand and what to type
+    /// `leeward` without a command, which shows the state of the repository and suggests a next step.
     #[command(skip)]
     Overview(Box<StatusArgs>),
 }
 
 impl Verb {
-    /// Returns its name on the command line.
+    /// Returns the name of the command as the user types it.
     pub fn name(&self) -> &'static str {
         match self {
             Self::Demo(_) => "demo",
@@ -163,7 +174,8 @@ impl Verb {
         }
     }
 
-    /// Returns its repository and its base.
+    /// Returns the values of `--repo` and `--base`.
+    // RENAME: repo_and_base
     pub fn place(&self) -> (&Path, Option<&str>) {
         let (repo, base) = match self {
             Self::Build(args) => (&args.repo, &args.base),
@@ -184,13 +196,16 @@ impl Verb {
     }
 }
 
-/// Which cluster to read.
+/// Selects the Kubernetes API server.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args, Serialize)]
 #[command(next_help_heading = "Cluster")]
 pub struct ClusterArgs {
     /// Kubeconfig context of the cluster
+    #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
+
     /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the pod]
+    #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
 }
 
@@ -213,13 +228,14 @@ impl ClusterArgs {
         Self { context, ..self.clone() }
     }
 
-    /// Returns whether a flag names it.
+    /// Returns whether `--context` or `--kubeconfig` is set.
+    // RENAME: is_explicit
     pub fn is_named(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()
     }
 }
 
-/// What a schema is of.
+/// The documents that have a JSON Schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum SchemaArg {
     /// leeward.yaml
@@ -236,5 +252,6 @@ pub enum SchemaArg {
 #[derive(Debug, Args)]
 pub struct DemoArgs {
     /// Create the repository in this folder, which must be empty or absent
+    #[arg(long, env = "LEEWARD_DIR")]
     pub dir: Option<PathBuf>,
 }

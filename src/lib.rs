@@ -1,8 +1,10 @@
-//! leeward keeps the backups of Percona XtraDB Cluster flowing when the backup target is gone, by pull request.
+//! leeward moves the backups of Percona XtraDB Cluster to another storage by pull request when their storage fails.
 //!
-//! `leeward_core` decides. This package is what reaches outside: [`git`], [`builder`] (the builder that is a program), [`kubernetes`] (the
-//! API server), [`forge`] (pull requests) and [`s3`] (probes).
-//! [`workflow`] puts them together, from a request to a proven result; [`commands`] is the glue, one file a verb.
+//! The pure decisions are in `leeward_core`, whose modules are re-exported here. This crate adds the I/O:
+//!
+//! - The adapters [`git`], [`builder`], [`kubernetes`], [`forge`] and [`s3`] talk to external systems.
+//! - [`workflow`] combines the adapters with the decisions.
+//! - [`cli`] parses the command line, [`commands`] calls the workflows, and [`console`] prints the results.
 
 pub mod builder;
 pub mod cli;
@@ -21,5 +23,5 @@ pub use leeward_core::{
     backups, diagnose, discovery, failure, fleet, lifecycle, model, plan, preview, publish, redact, render, report,
     suggestion, verify,
 };
-/// The built-in builder.
+/// The built-in implementation of kustomize.
 pub use leeward_kustomize as kustomize;

@@ -1,100 +1,118 @@
-//! Parses, runs, writes, exits. The only place that reads the clock.
+//! The entry point: parses the command line, runs the command, and prints its output.
 
-use std::io::IsTerminal as _;
 use std::process::ExitCode;
 
 use leeward::cli::{Cli, Color, Format, Verb};
-use leeward::console::{self, Console, painted};
+use leeward::console::{Console, progress, to_ansi};
 use leeward::failure::{Kind, hint_of, kind_of};
 use leeward::workflow::recovery::Undecided;
-use leeward::{commands, redact, report, verbose};
+use leeward::{commands, report, verbose};
 
-#[expect(clippy::disallowed_methods, reason = "the one reading of the clock")]
+/// The exit code if stdout cannot be written.
+const WRITE_FAILED: u8 = 4;
+
+#[expect(clippy::disallowed_methods, reason = "the clock is read only here")]
 fn main() -> ExitCode {
     if commands::complete() {
         return ExitCode::SUCCESS;
     }
-    let read = Cli::read(std::env::args_os());
-    let overview = |error| Cli::overview(std::env::args_os(), &error).filter(commands::has_repository).ok_or(error);
-    let mut cli = match read.or_else(overview) {
+    let mut cli = match parse_command_line() {
         Ok(cli) => cli,
-        Err(error) => return unusable(&error),
+        Err(error) => return report_parse_error(&error),
     };
-    let shown_call = |line: &str| report::escaped(&redact::text(line));
+
+    let reports_own_progress = matches!(cli.verb, Verb::Verify(_));
     if cli.verbose {
-        verbose::start(move |line| console::verbose(&shown_call(line)));
-    } else if std::io::stderr().is_terminal() && !matches!(cli.verb, Verb::Verify(_)) {
-        // `verify` says itself what it waits for.
-        verbose::progress(move |line| console::progress(&shown_call(line)));
+        verbose::log_calls(progress::log_line);
+    } else if progress::can_redraw() && !reports_own_progress {
+        verbose::report_latest_call(progress::show);
     }
+
     let console = Console::new(cli.color);
     let now = cli.now.unwrap_or_else(jiff::Timestamp::now);
-    let (text, code, failure, notes) = match run(&mut cli, &console, now) {
-        Ok(answer) => (shown(&answer), answer.code, answer.failure.map(anyhow::Error::new), answer.notes),
-        Err(error) => (String::new(), kind_of(&error).exit_code(), Some(error), Vec::new()),
-    };
-    let mut screens = text.split(commands::SCREEN_END);
-    let mut written = console.answer(screens.next().unwrap_or_default());
-    for screen in screens {
-        console.pause();
-        written = written.and(console.answer(screen));
+    match run(&mut cli, &console, now) {
+        Ok(output) => print_output(&cli, &console, output),
+        Err(error) => {
+            print_error(&cli, &console, &error, cli.format == Format::Json);
+            ExitCode::from(kind_of(&error).exit_code())
+        }
     }
-    for note in &notes {
+}
+
+/// Inside a Git repository, a missing command selects the overview instead of the help.
+fn parse_command_line() -> Result<Cli, clap::Error> {
+    Cli::read(std::env::args_os())
+        .or_else(|error| Cli::parse_overview(std::env::args_os(), &error).filter(commands::has_repository).ok_or(error))
+}
+
+fn print_output(cli: &Cli, console: &Console, output: commands::Answer) -> ExitCode {
+    let text = output.styled.as_ref().map_or(output.text, to_ansi);
+
+    let mut written = Ok(());
+    for (index, screen) in text.split(commands::SCREEN_END).enumerate() {
+        if index > 0 {
+            console.pause();
+        }
+        written = written.and(console.print(screen));
+    }
+    for note in &output.notes {
         console.note(&report::escaped(note));
     }
-    if let Some(error) = &failure {
-        let causes = leeward::workflow::errors::causes(error);
-        let hint = hint_of(error).and_then(|hint| commands::typed_hint(&cli.verb, hint)).map(|hint| hint.to_string());
-        if cli.format == Format::Json && text.is_empty() {
-            let answer = report::failure(kind_of(error), &causes[0], &causes[1..], hint.as_deref());
-            drop(console.answer(&answer));
-        }
-        let causes: Vec<String> = causes.iter().map(|cause| report::escaped(cause)).collect();
-        console.error(&causes, hint.map(|hint| report::escaped(&hint)).as_deref());
+    if let Some(failure) = output.failure {
+        print_error(cli, console, &failure.into(), cli.format == Format::Json && text.is_empty());
     }
-    if written.is_err() { ExitCode::from(4) } else { ExitCode::from(code) }
+    ExitCode::from(if written.is_ok() { output.code } else { WRITE_FAILED })
 }
 
-/// Returns the text of an answer, a report with colours. The console removes them if none are wanted.
-fn shown(answer: &commands::Answer) -> String {
-    answer.styled.as_ref().map_or_else(|| answer.text.clone(), painted)
+/// Prints an error to stderr and, if `also_as_json` is set, as a JSON document to stdout.
+fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json: bool) {
+    progress::finish();
+
+    let messages = leeward::workflow::errors::causes(error);
+    let hint = hint_of(error).and_then(|hint| commands::typed_hint(&cli.verb, hint)).map(|hint| hint.to_string());
+    if also_as_json {
+        drop(console.print(&report::failure(kind_of(error), &messages[0], &messages[1..], hint.as_deref())));
+    }
+
+    let messages: Vec<String> = messages.iter().map(|message| report::escaped(message)).collect();
+    console.error(&messages, hint.map(|hint| report::escaped(&hint)).as_deref());
 }
 
-/// Prints help, the version, or why the command line cannot be used; the latter also as JSON, if that is asked for.
-fn unusable(error: &clap::Error) -> ExitCode {
+/// Prints a usage error. clap also returns the help and the version as errors.
+fn report_parse_error(error: &clap::Error) -> ExitCode {
     let written = error.print();
     if !error.use_stderr() {
-        return if written.is_err() { ExitCode::from(4) } else { ExitCode::SUCCESS };
+        return if written.is_err() { ExitCode::from(WRITE_FAILED) } else { ExitCode::SUCCESS };
     }
-    if asks_for_json() {
+    if is_json_requested() {
         let text = error.render().to_string();
-        let said = text.split("\n\n").next().unwrap_or_default().trim();
-        let fact = said.strip_prefix("error: ").unwrap_or("the command is missing");
+        let first_paragraph = text.split("\n\n").next().unwrap_or_default().trim();
+        let message = first_paragraph.strip_prefix("error: ").unwrap_or("the command is missing");
         let hint = Some("leeward --help");
-        drop(Console::new(Color::Never).answer(&report::failure(Kind::Usage, fact, &[], hint)));
+        drop(Console::new(Color::Never).print(&report::failure(Kind::Usage, message, &[], hint)));
     }
     ExitCode::from(Kind::Usage.exit_code())
 }
 
-/// Returns whether the unusable command line, or else the environment, asks for JSON.
-#[expect(clippy::disallowed_methods, reason = "clap read the variable, but gave nothing back")]
-fn asks_for_json() -> bool {
+/// Returns whether a command line that failed to parse, or else the environment, selects JSON output.
+#[expect(clippy::disallowed_methods, reason = "clap returns no values if parsing fails")]
+fn is_json_requested() -> bool {
     let words: Vec<_> = std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()).collect();
     let next = |index: usize| words.get(index + 1).map(String::as_str);
-    let mut typed = words.iter().enumerate().filter_map(|(index, word)| match word.as_str() {
+    let mut formats = words.iter().enumerate().filter_map(|(index, word)| match word.as_str() {
         "--format" => next(index),
         word => word.strip_prefix("--format="),
     });
-    match typed.next_back() {
+    match formats.next_back() {
         Some(format) => format == "json",
         None => std::env::var_os("LEEWARD_FORMAT").is_some_and(|format| format == "json"),
     }
 }
 
-/// Runs the command. On a terminal, a person picks what is still open.
+/// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the command again.
 fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result<commands::Answer> {
     loop {
-        let ended = commands::run(cli, now, &|text| console::progress(&report::escaped(text)));
+        let ended = commands::run(cli, now, &progress::show);
         let open = ended.as_ref().err().and_then(|error| error.downcast_ref::<Undecided>());
         let Some(question) = open.and_then(|open| open.questions.first()).filter(|_| cli.format != Format::Json) else {
             return ended;

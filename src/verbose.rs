@@ -1,105 +1,131 @@
-//! Shows the calls that leave the program: with `-v` each on stderr when it starts and when it ends, so that the one without an
-//! end is the one that hangs; else, in a run of over a second, the newest. A module opens a span for each call. Must never put a
-//! header or a body into one.
+//! Tracks slow calls (requests, builds, waits and runs of `git`) for `--verbose` and for the progress line.
+//!
+//! The code that makes a call keeps a `tracing` span open while it runs. The span's fields are printed, so they must
+//! not contain headers or bodies. Spans and events of dependencies are ignored, because they can contain credentials.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::fmt::Debug;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use tracing::field::{Field, Visit};
-use tracing::span::{Attributes, Id, Record};
-use tracing::{Event, Metadata, Subscriber};
+use tracing::span::{Attributes, Id};
+use tracing::{Level, Subscriber};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::{Context, Layer, SubscriberExt as _};
+use tracing_subscriber::util::SubscriberInitExt as _;
 
-/// How often the progress line changes.
-const PERIOD: Duration = Duration::from_millis(200);
+/// Shorter runs show no progress.
+const PROGRESS_DELAY: Duration = Duration::from_secs(1);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Prints each call when it starts and when it ends.
-pub fn start(print: impl Fn(&str) + Send + Sync + 'static) {
-    let calls = Calls { print, count: AtomicU64::new(0), open: Mutex::default() };
-    tracing::subscriber::set_global_default(calls).expect("a process starts this once");
+/// Logs a numbered line when each call starts and another when it ends, which shows the call that hangs.
+pub fn log_calls(log: impl Fn(&str) + Send + Sync + 'static) {
+    create_subscriber(Arc::default(), log).init();
 }
 
-/// Prints the newest call again and again, from the first second on.
-pub fn progress(print: impl Fn(&str) + Send + 'static) {
-    let calls = Arc::new(Calls { print: |_: &str| {}, count: AtomicU64::new(0), open: Mutex::default() });
-    tracing::subscriber::set_global_default(Arc::clone(&calls)).expect("a process starts this once");
-    std::thread::spawn(move || {
-        std::thread::sleep(Duration::from_secs(1).saturating_sub(PERIOD));
+/// Starts a thread that regularly passes the most recent unfinished call to `show`.
+pub fn report_latest_call(show: impl Fn(&str) + Send + 'static) {
+    let calls = Arc::default();
+    create_subscriber(Arc::clone(&calls), |_| {}).init();
+
+    thread::spawn(move || {
+        thread::sleep(PROGRESS_DELAY);
         loop {
-            std::thread::sleep(PERIOD);
-            if let Some(text) = calls.newest() {
-                print(&text);
+            if let Some(message) = describe_latest_call(&calls) {
+                show(&message);
             }
+            thread::sleep(PROGRESS_INTERVAL);
         }
     });
 }
 
-/// The calls of this process.
-struct Calls<P> {
-    print: P,
-    count: AtomicU64,
-    /// The calls that have not ended, by number: what they do, and since when.
-    open: Mutex<BTreeMap<u64, (String, Instant)>>,
+fn create_subscriber(
+    calls: Arc<Mutex<TrackedCalls>>,
+    log: impl Fn(&str) + Send + Sync + 'static,
+) -> impl Subscriber + Send + Sync {
+    let only_leeward = Targets::new().with_target("leeward", Level::TRACE);
+    tracing_subscriber::registry().with(CallLayer { calls, log }).with(only_leeward)
 }
 
-impl<P> Calls<P> {
-    fn open(&self) -> MutexGuard<'_, BTreeMap<u64, (String, Instant)>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns the newest call with its number and the seconds that it has taken.
-    fn newest(&self) -> Option<String> {
-        let open = self.open();
-        let (number, (text, begun)) = open.last_key_value()?;
-        Some(format!("{text} (call {number}, {} s)", begun.elapsed().as_secs()))
-    }
+#[derive(Default)]
+struct TrackedCalls {
+    started_count: u64,
+    running: HashMap<Id, RunningCall>,
 }
 
-impl<P: Fn(&str) + Send + Sync + 'static> Subscriber for Calls<P> {
-    fn enabled(&self, metadata: &Metadata<'_>) -> bool {
-        metadata.target().starts_with("leeward")
+struct RunningCall {
+    number: u64,
+    description: String,
+    started: Instant,
+}
+
+fn lock(calls: &Mutex<TrackedCalls>) -> MutexGuard<'_, TrackedCalls> {
+    calls.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn describe_latest_call(calls: &Mutex<TrackedCalls>) -> Option<String> {
+    let calls = lock(calls);
+    let call = calls.running.values().max_by_key(|call| call.number)?;
+    Some(format!("{} (call {}, {} s)", call.description, call.number, call.started.elapsed().as_secs()))
+}
+
+struct CallLayer<F> {
+    calls: Arc<Mutex<TrackedCalls>>,
+    log: F,
+}
+
+impl<S: Subscriber, F: Fn(&str) + 'static> Layer<S> for CallLayer<F> {
+    fn on_new_span(&self, span: &Attributes<'_>, id: &Id, _: Context<'_, S>) {
+        let mut description = span.metadata().name().to_owned();
+        span.record(&mut ValueAppender(&mut description));
+
+        let mut calls = lock(&self.calls);
+        calls.started_count += 1;
+        let number = calls.started_count;
+        (self.log)(&format!("[{number}] {description}"));
+        calls.running.insert(id.clone(), RunningCall { number, description, started: Instant::now() });
     }
 
-    fn new_span(&self, span: &Attributes<'_>) -> Id {
-        let mut text = Text(span.metadata().name().to_owned());
-        span.record(&mut text);
-        let number = self.count.fetch_add(1, Ordering::Relaxed) + 1;
-        (self.print)(&format!("[{number}] {}", text.0));
-        self.open().insert(number, (text.0, Instant::now()));
-        Id::from_u64(number)
-    }
-
-    fn try_close(&self, id: Id) -> bool {
-        let number = id.into_u64();
-        let begun = self.open().remove(&number);
-        if let Some((_, begun)) = &begun {
-            (self.print)(&format!("[{number}] took {:.3} s", begun.elapsed().as_secs_f64()));
+    fn on_close(&self, id: Id, _: Context<'_, S>) {
+        if let Some(call) = lock(&self.calls).running.remove(&id) {
+            (self.log)(&format!("[{}] took {:.3} s", call.number, call.started.elapsed().as_secs_f64()));
         }
-        begun.is_some()
     }
-
-    fn event(&self, _: &Event<'_>) {}
-
-    fn record(&self, _: &Id, _: &Record<'_>) {}
-
-    fn record_follows_from(&self, _: &Id, _: &Id) {}
-
-    fn enter(&self, _: &Id) {}
-
-    fn exit(&self, _: &Id) {}
 }
 
-/// The name of a span and its fields on one line.
-struct Text(String);
+/// Appends the values of a span's fields to a string, without their names or quotes.
+struct ValueAppender<'a>(&'a mut String);
 
-impl Visit for Text {
+impl Visit for ValueAppender<'_> {
     fn record_str(&mut self, _: &Field, value: &str) {
         self.0.extend([" ", value]);
     }
 
-    fn record_debug(&mut self, _: &Field, value: &dyn Debug) {
-        self.0.extend([" ", &format!("{value:?}")]);
+    fn record_debug(&mut self, field: &Field, value: &dyn Debug) {
+        self.record_str(field, &format!("{value:?}"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn logs_the_spans_of_leeward_and_nothing_from_dependencies() {
+        let (sender, receiver) = std::sync::mpsc::channel();
+        let subscriber = create_subscriber(Arc::default(), move |line| sender.send(line.to_owned()).unwrap());
+
+        tracing::subscriber::with_default(subscriber, || {
+            let _dependency = tracing::error_span!(target: "kube_client", "HTTP", token = "secret");
+            let _call = tracing::info_span!("storage", method = "GET", attempt = 2);
+            tracing::error!(target: "hyper", "secret");
+        });
+
+        let lines: Vec<String> = receiver.try_iter().collect();
+        assert_eq!(lines.len(), 2, "{lines:?}");
+        assert_eq!(lines[0], "[1] storage GET 2");
+        assert!(lines[1].starts_with("[1] took "), "{lines:?}");
     }
 }

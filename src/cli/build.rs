@@ -1,4 +1,4 @@
-//! Arguments of `build`, and the flags of every verb that builds: who does, and what a kustomization may read.
+//! The flags of `leeward build`, and those shared by all commands that build kustomizations.
 
 use std::path::PathBuf;
 
@@ -15,26 +15,33 @@ pub struct BuildArgs {
     /// Folder to build, or its path in the repository if --base is given
     #[arg(index = 1, default_value = ".")]
     pub dir: PathBuf,
+
     /// Build the files of this revision instead of those in the folder
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
+
     /// The GitOps repository, or a folder in it
-    #[arg(default_value = ".")]
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
+
     /// Which files a kustomization may read
+    #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     #[arg(value_enum, default_value_t = LoadRestrictor::RootOnly)]
     pub load_restrictor: LoadRestrictor,
-    /// Who builds
+
     #[command(flatten)]
     pub builder: BuilderArgs,
 }
 
-/// Who builds.
+/// Selects the kustomize implementation and the timeout of external calls.
 #[derive(Debug, Clone, Args, Serialize)]
 pub struct BuilderArgs {
     /// Kustomize implementation to use
-    #[arg(value_enum, default_value_t = Choice::Auto)]
+    #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = Choice::Auto)]
     pub builder: Choice,
+
     /// Timeout in seconds for each external call (kustomize, Kubernetes API, forge)
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub timeout: u64,
 }

@@ -1,19 +1,22 @@
-//! What `leeward VERB -h` shows: the five flags that matter first and two examples. `--help` shows all flags.
+//! Lays out the help pages. `-h` shows up to five main flags and two examples, and `--help` shows all flags.
 
 use clap::builder::Resettable;
 use clap::{Arg, Command};
 
-/// The short help of one verb.
+/// The display order of the first flag that only `--help` shows. Lower numbers are left for the main flags.
+const FIRST_DETAIL_ORDER: usize = 10;
+
 struct ShortHelp {
-    verb: &'static str,
+    command: &'static str,
+    /// The argument ids of the main flags, in display order.
     flags: &'static [&'static str],
-    /// What is typed, and what it does.
+    /// Pairs of a command line and its description.
     examples: &'static [(&'static str, &'static str)],
 }
 
-const HELP: [ShortHelp; 12] = [
+const SHORT_HELP: [ShortHelp; 12] = [
     ShortHelp {
-        verb: "demo",
+        command: "demo",
         flags: &["dir"],
         examples: &[
             ("leeward demo", "in a temporary folder"),
@@ -21,7 +24,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "diagnose",
+        command: "diagnose",
         flags: &["context", "cluster", "probe", "read_secrets", "write_probe"],
         examples: &[
             ("leeward diagnose --context prod-a --cluster pxc-a/cluster1", "from the cluster"),
@@ -29,7 +32,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "plan",
+        command: "plan",
         flags: &["storage", "to", "cluster", "incident", "stage"],
         examples: &[
             ("leeward plan --storage minio-a --to minio-b", "move the backups"),
@@ -37,7 +40,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "propose",
+        command: "propose",
         flags: &["storage", "to", "incident", "stage", "pr"],
         examples: &[
             ("leeward propose --storage minio-a --to minio-b --pr", "move the backups"),
@@ -45,7 +48,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "preview",
+        command: "preview",
         flags: &["head", "context", "live", "dry_run", "comment"],
         examples: &[
             ("leeward preview --head leeward/minio-a-1122/protect --context prod-a", "before merging"),
@@ -53,7 +56,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "verify",
+        command: "verify",
         flags: &["incident", "cluster", "context", "test_backup", "timeout"],
         examples: &[
             ("leeward verify --cluster pxc-a/cluster1 --context prod-a --test-backup", "make a backup now"),
@@ -61,7 +64,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "status",
+        command: "status",
         flags: &["context", "incident", "cluster", "pr", "lifecycle_days"],
         examples: &[
             ("leeward status", "from Git"),
@@ -69,7 +72,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "withdraw",
+        command: "withdraw",
         flags: &["stage", "remote"],
         examples: &[
             ("leeward withdraw minio-a-1122", "the proposal that is not merged yet"),
@@ -77,7 +80,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "backups",
+        command: "backups",
         flags: &["context", "cluster", "storage", "copy_to", "read_secrets"],
         examples: &[
             ("leeward backups --cluster pxc-a/cluster1 --context prod-a", "what storages hold"),
@@ -85,7 +88,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "key",
+        command: "key",
         flags: &["storage", "credentials", "admin_credentials", "revoke", "context"],
         examples: &[
             ("leeward key --storage minio-a --credentials ../new.env", "make or test a key"),
@@ -93,7 +96,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "build",
+        command: "build",
         flags: &["base", "load_restrictor", "builder"],
         examples: &[
             ("leeward build clusters/prod-a", "from the folder"),
@@ -101,7 +104,7 @@ const HELP: [ShortHelp; 12] = [
         ],
     },
     ShortHelp {
-        verb: "completions",
+        command: "completions",
         flags: &[],
         examples: &[
             ("source <(leeward completions bash)", "for ~/.bashrc"),
@@ -110,58 +113,67 @@ const HELP: [ShortHelp; 12] = [
     },
 ];
 
-/// Puts the flags that matter first above the groups, hides the others from `-h`, and adds the examples.
-pub(super) fn shorten(verb: Command) -> Command {
-    let Some(help) = HELP.iter().find(|help| help.verb == verb.get_name()) else { return verb };
-    let examples = examples(help);
-    verb.mut_args(|arg| {
-        let place = help.flags.iter().position(|flag| *flag == arg.get_id().as_str());
-        match place {
-            _ if arg.get_index().is_some() => arg.help_heading(Resettable::Reset),
-            Some(place) => arg.display_order(place).help_heading(Resettable::Reset),
-            None => arg.hide_short_help(true),
+/// Lists the main flags of a command first, hides the others from `-h`, and adds the examples.
+pub(super) fn arrange(command: Command) -> Command {
+    let Some(help) = SHORT_HELP.iter().find(|help| help.command == command.get_name()) else { return command };
+
+    command.after_help(format_examples(help)).mut_args(|arg| {
+        if arg.is_positional() {
+            return arg.help_heading(Resettable::Reset);
+        }
+
+        // Every flag has a variable with a predictable name, so the help does not list them.
+        let arg = arg.hide_env(true);
+        let detail_order = FIRST_DETAIL_ORDER + arg.get_display_order();
+        match help.flags.iter().position(|flag| arg.get_id() == flag) {
+            Some(position) => arg.display_order(position).help_heading(Resettable::Reset),
+            None => arg.display_order(detail_order).hide_short_help(true),
         }
     })
-    .after_help(examples)
 }
 
-/// Gives the flags that only change how the answer looks a group of their own.
-pub(super) fn output(arg: Arg) -> Arg {
+/// Replaces the help of the shared `--context` flag in one command. `-h` shows only the first paragraph.
+pub(super) fn describe_context(help: &'static str) -> impl Fn(Arg) -> Arg {
+    let first_paragraph = help.split("\n\n").next();
+    move |arg| if arg.get_id() == "context" { arg.help(first_paragraph).long_help(help) } else { arg }
+}
+
+/// Moves the global flags that control presentation under their own heading.
+pub(super) fn group_output_flag(arg: Arg) -> Arg {
     match arg.get_id().as_str() {
         "format" | "color" | "verbose" => arg.help_heading("Output").hide_short_help(true),
         _ => arg,
     }
 }
 
-/// Returns the examples, what they do in a column of its own.
-fn examples(help: &ShortHelp) -> String {
-    let width = help.examples.iter().map(|(typed, _)| typed.len()).max().unwrap_or_default();
-    let lines = help.examples.iter().map(|(typed, does)| format!("\n  {typed:width$}  # {does}"));
+fn format_examples(help: &ShortHelp) -> String {
+    let width = help.examples.iter().map(|(line, _)| line.len()).max().unwrap_or_default();
+    let lines = help.examples.iter().map(|(line, description)| format!("\n  {line:width$}  # {description}"));
     format!("Examples:{}", lines.collect::<String>())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::HELP;
+    use super::SHORT_HELP;
     use crate::cli::Cli;
 
     #[test]
-    fn every_example_can_be_typed() {
-        for (typed, _) in HELP.iter().flat_map(|help| help.examples) {
-            let leeward = &typed[typed.find("leeward").expect("an example names the program")..];
+    fn every_example_parses() {
+        for (line, _) in SHORT_HELP.iter().flat_map(|help| help.examples) {
+            let leeward = &line[line.find("leeward").expect("an example names the program")..];
             let words: Vec<&str> = leeward.split([' ', ')']).take_while(|word| !["", "|"].contains(word)).collect();
             let parsed = Cli::without_variables(&words);
-            assert!(parsed.is_ok(), "{typed}: {}", parsed.err().map(|error| error.to_string()).unwrap_or_default());
+            assert!(parsed.is_ok(), "{line}: {}", parsed.err().map(|error| error.to_string()).unwrap_or_default());
         }
     }
 
     #[test]
-    fn every_flag_that_matters_first_exists() {
+    fn every_main_flag_exists() {
         let program = <Cli as clap::CommandFactory>::command();
-        for help in &HELP {
-            let verb = program.find_subcommand(help.verb).expect("the verb exists");
+        for help in &SHORT_HELP {
+            let command = program.find_subcommand(help.command).expect("the command exists");
             for flag in help.flags {
-                assert!(verb.get_arguments().any(|arg| arg.get_id() == flag), "{} has no `{flag}`", help.verb);
+                assert!(command.get_arguments().any(|arg| arg.get_id() == flag), "{} has no `{flag}`", help.command);
             }
         }
     }

@@ -1,9 +1,11 @@
-//! The flags of `key`: which storage, where the new key is or goes to, who may make it. Must never take a key itself: arguments
-//! are seen by everybody on the machine. Must never resolve anything: commands do.
+//! The flags of `leeward key`.
+//!
+//! Keys are passed in files, because every user of a machine can see the arguments of a process.
 
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::BoolishValueParser;
 use serde::Serialize;
 
 /// Arguments of `key`.
@@ -12,65 +14,91 @@ pub struct KeyArgs {
     /// The file with the new key, as lines `AWS_ACCESS_KEY_ID=…` and `AWS_SECRET_ACCESS_KEY=…`
     ///
     /// If there is no such file, leeward makes a key on MinIO and writes it there. The file has to be outside of the repository.
+    #[arg(long, env = "LEEWARD_CREDENTIALS", value_name = "FILE")]
     #[arg(help_heading = "Key", required = true)]
     pub credentials: PathBuf,
+
     /// File with the keys of somebody who may make others [default: `MINIO_ROOT_USER` and `MINIO_ROOT_PASSWORD`]
-    #[arg(help_heading = "Key")]
+    #[arg(long, env = "LEEWARD_ADMIN_CREDENTIALS", value_name = "FILE", help_heading = "Key")]
     pub admin_credentials: Option<PathBuf>,
+
     /// Days after which the key that leeward makes expires [default: never]
+    #[arg(long, env = "LEEWARD_EXPIRES", value_name = "DAYS")]
     #[arg(help_heading = "Key", value_parser = clap::value_parser!(u16).range(1..=3_650))]
     pub expires: Option<u16>,
+
     /// Disable the old key, once no Secret has it any more
     ///
     /// Reads the Secrets of the storages and Backups. The file of --credentials says which key it is:
     /// `OLD_ACCESS_KEY_ID=…`.
+    #[arg(long, env = "LEEWARD_REVOKE", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Key")]
     pub revoke: bool,
+
     /// The storage that needs a new key [default: the only one in use]
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME", help_heading = "Storage")]
     pub storage: Option<String>,
+
     /// Only for this cluster, repeatable [default: all on the endpoint of the storage]
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
     #[arg(help_heading = "Storage")]
     pub cluster: Vec<String>,
+
     /// A new storage instead: a target of leeward.yaml, or a name for the one of --endpoint and --bucket
     ///
     /// leeward makes its bucket if it is missing.
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_TO", value_name = "TARGET", help_heading = "Storage")]
     pub to: Option<String>,
+
     /// The address of the storage from this machine: `https://HOST[:PORT]` [default: as in Git]
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_ENDPOINT", value_name = "URL", help_heading = "Storage")]
     pub endpoint: Option<String>,
+
     /// New storage: bucket
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_BUCKET", help_heading = "Storage")]
     pub bucket: Option<String>,
+
     /// New storage: prefix
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_PREFIX", help_heading = "Storage")]
     pub prefix: Option<String>,
+
     /// New storage: region
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_REGION", help_heading = "Storage")]
     pub region: Option<String>,
+
     /// Trust only the certificates in this PEM file, as the storage's `caBundle` does
-    #[arg(help_heading = "Storage")]
+    #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE", help_heading = "Storage")]
     pub ca_file: Option<PathBuf>,
+
     /// Time limit in seconds for the test of the key, and for each change
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(help_heading = "Storage", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub timeout: u64,
+
     /// Kubeconfig context of the clusters, repeatable
+    #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME", value_delimiter = ',')]
     #[arg(help_heading = "Cluster")]
     pub context: Vec<String>,
+
     /// Kubeconfig file [default: `KUBECONFIG`, else ~/.kube/config, else the service account of the pod]
-    #[arg(help_heading = "Cluster")]
+    #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE", help_heading = "Cluster")]
     pub kubeconfig: Option<PathBuf>,
+
     /// Read the old access key from the Secrets of the storage, to revoke it later
+    #[arg(long, env = "LEEWARD_READ_SECRETS", value_parser = BoolishValueParser::new())]
     #[arg(help_heading = "Cluster")]
     pub read_secrets: bool,
+
     /// The GitOps repository, or a folder in it
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR")]
     #[arg(help_heading = "Repository", default_value = ".")]
     pub repo: PathBuf,
+
     /// Revision of the repository to read [default: the remote's default branch, else the checked-out one]
-    #[arg(help_heading = "Repository")]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV", help_heading = "Repository")]
     pub base: Option<String>,
-    /// A typed flag that needs a context, which now has to come from leeward.yaml
+
+    /// A flag that needs a context but was given without `--context`. `leeward.yaml` then has to provide one.
     #[arg(skip)]
     pub flag_without_context: Option<String>,
 }

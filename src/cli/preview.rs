@@ -1,4 +1,4 @@
-//! The flags of `preview`: which change, which cluster, how far it is read. Must never resolve anything: commands do.
+//! The flags of `leeward preview`.
 
 use std::path::PathBuf;
 
@@ -12,68 +12,81 @@ use crate::preview::ApplyMethod;
 /// Arguments of `preview`.
 #[derive(Debug, Clone, Args)]
 pub struct PreviewArgs {
-    /// Which change
     #[command(flatten)]
     pub change: ChangeArgs,
-    /// Which cluster
+
     #[command(flatten)]
     pub live: LiveArgs,
-    /// Who builds
+
     #[command(flatten)]
     pub builder: BuilderArgs,
-    /// Where it is shown beside the terminal
+
     #[command(flatten)]
     pub comment: CommentArgs,
-    /// Where a pipeline reads what became of it
+
     #[command(flatten)]
     pub pipeline: PipelineArgs,
 }
 
-/// Which change of the repository.
+/// Selects the revisions and clusters to compare.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Change")]
 pub struct ChangeArgs {
     /// The GitOps repository, or a folder in it
-    #[arg(default_value = ".")]
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
+
     /// Branch that the change is merged into [default: the default branch]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
+
     /// Change to preview [default: what is checked out]
+    #[arg(long, env = "LEEWARD_HEAD", value_name = "REV")]
     pub head: Option<String>,
+
     /// Preview only this cluster, repeatable [default: everything that changes]
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
     pub cluster: Vec<String>,
+
     /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
 }
 
-/// Which cluster, and how it is read.
+/// Controls how the live objects are read.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Cluster")]
 pub struct LiveArgs {
     /// Read the live objects from this file or folder instead of the cluster, repeatable
     ///
     /// `-` reads stdin. `kubectl get -o yaml --show-managed-fields` writes such a file.
+    #[arg(long, env = "LEEWARD_LIVE", value_name = "PATH", value_delimiter = ',')]
     pub live: Vec<PathBuf>,
-    /// Which API server
+
     #[command(flatten)]
     pub cluster: ClusterArgs,
+
     /// What applies Git to the cluster [default: detected from the live objects, else from Git]
+    #[arg(long, env = "LEEWARD_CONTROLLER")]
     pub controller: Option<ApplyMethod>,
+
     /// Whether to ask the API server for a dry run too
     ///
     /// It needs the right to `patch`.
-    #[arg(value_enum, default_value_t = DryRunArg::None)]
+    #[arg(long, env = "LEEWARD_DRY_RUN", value_enum, default_value_t = DryRunArg::None)]
     pub dry_run: DryRunArg,
+
     /// How much to read of Secrets
     ///
     /// Values are never shown.
-    #[arg(value_enum, default_value_t = SecretsArg::None)]
+    #[arg(long, env = "LEEWARD_SECRETS", value_enum, default_value_t = SecretsArg::None)]
     pub secrets: SecretsArg,
+
     /// Version of the operator, if the cluster does not serve the schemas of its kinds
+    #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
     pub operator_version: Option<String>,
 }
 
-/// Whether the API server is asked for a dry run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum DryRunArg {
     /// Predict from the live objects
@@ -82,7 +95,7 @@ pub enum DryRunArg {
     Server,
 }
 
-/// How far Secrets are read.
+/// How much of each Secret `preview` may read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum SecretsArg {
     /// Nothing

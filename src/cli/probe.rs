@@ -1,18 +1,16 @@
-//! The flags of a probe: which places are asked from here, with which keys, for how long. Must never resolve anything:
-//! commands do.
+//! The flags of `leeward diagnose` that control probes: test requests from this machine to an S3 storage.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
+use clap::builder::BoolishValueParser;
 use serde::Serialize;
 
-/// How many seconds cluster reads and probes may take.
-const SECONDS: u64 = 10;
-/// How many seconds a new storage may take: `SeaweedFS` needs 15 to make room in a new bucket.
-const TARGET_SECONDS: u64 = 30;
+const DEFAULT_TIMEOUT_SECONDS: u64 = 10;
+/// The default with `--as-target`. `SeaweedFS` needs 15 seconds to allocate space for a new bucket.
+const TARGET_TIMEOUT_SECONDS: u64 = 30;
 
-/// What is asked from here.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Probe")]
 #[expect(clippy::struct_excessive_bools, reason = "each is a flag")]
@@ -21,46 +19,70 @@ pub struct ProbeArgs {
     ///
     /// The value is `https://HOST[:PORT]/BUCKET[/PREFIX]`. Without a value, leeward probes every S3 storage of --cluster, as the
     /// cluster lists it, or else Git. It only reads. This is the default if --cluster is the only evidence.
+    #[arg(long, env = "LEEWARD_PROBE", value_name = "URL")]
     #[arg(num_args = 0..=1, default_missing_value = "")]
     pub probe: Option<String>,
+
     /// File with the keys of a storage, repeatable
     ///
     /// The file is one that a shell, the AWS tools, MinIO or Kubernetes writes. If it has several accounts, `AWS_PROFILE` names
     /// one. Without the name of a storage, the keys are those of the storage that failed. Without this flag, --read-secrets
     /// takes them from the storage's Secret. Else leeward uses `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and
     /// `AWS_SESSION_TOKEN`, which may be the keys of something else.
+    #[arg(long, env = "LEEWARD_CREDENTIALS", value_delimiter = ',')]
     #[arg(value_name = "[STORAGE=]FILE")]
     pub credentials: Vec<String>,
+
     /// Region of the storage, if --probe has a URL
-    #[arg(default_value = "us-east-1")]
+    #[arg(long, env = "LEEWARD_REGION", default_value = "us-east-1")]
     pub region: String,
+
     /// Trust only the certificates in this PEM file, as the storage's `caBundle` does
+    #[arg(long, env = "LEEWARD_CA_FILE", value_name = "FILE")]
     pub ca_file: Option<PathBuf>,
+
     /// Overall time limit in seconds for cluster reads and probes [default: 10, or 30 with --as-target]
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=3_600))]
     pub timeout: Option<u64>,
+
     /// Accept any certificate, if --probe has a URL
+    #[arg(long, env = "LEEWARD_NO_VERIFY_TLS", value_parser = BoolishValueParser::new())]
     pub no_verify_tls: bool,
+
     /// Also write, read and delete a test object of 1 MiB
     ///
     /// Only this finds a full disk, a used-up quota and most missing rights. The object is `PREFIX/leeward-probe-…`.
+    #[arg(long, env = "LEEWARD_WRITE_PROBE", value_parser = BoolishValueParser::new())]
     pub write_probe: bool,
+
     /// Say if backups can move to the storage of --probe
     ///
     /// Writes test objects, also in parts, as the binlog collector does. Finds out the region if the server says it.
+    #[arg(long, env = "LEEWARD_AS_TARGET", value_parser = BoolishValueParser::new())]
     pub as_target: bool,
+
     /// Do not probe any storage
+    #[arg(long, env = "LEEWARD_NO_PROBE", value_parser = BoolishValueParser::new())]
     pub no_probe: bool,
+
     /// The GitOps repository with --cluster, or a folder in it
-    #[arg(default_value = ".")]
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
+
     /// Revision of the repository to read [default: the remote's default branch, else the checked-out one]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
 }
 
 impl ProbeArgs {
     /// Returns how long cluster reads and probes may take together.
+    // RENAME: time_limit
     pub fn limit(&self) -> Duration {
-        Duration::from_secs(self.timeout.unwrap_or(if self.as_target { TARGET_SECONDS } else { SECONDS }))
+        Duration::from_secs(self.timeout.unwrap_or(if self.as_target {
+            TARGET_TIMEOUT_SECONDS
+        } else {
+            DEFAULT_TIMEOUT_SECONDS
+        }))
     }
 }

@@ -1,81 +1,114 @@
-//! Flags of the way to the remote and its forge, and the files of a pipeline that runs leeward.
+//! The flags for pushing, pull requests, comments and the output files of CI pipelines.
 
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::BoolishValueParser;
 use serde::Serialize;
 
 use crate::forge;
 
-/// Where the commit goes.
+/// Controls whether and where the commit is pushed.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Publish")]
 pub struct PushArgs {
     /// Push the branch to the remote
+    #[arg(long, env = "LEEWARD_PUSH", value_parser = BoolishValueParser::new())]
     pub push: bool,
+
     /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
+
     /// Push the commit straight to this branch of the remote, without a pull request
+    #[arg(long, env = "LEEWARD_PUSH_TO", value_name = "BRANCH")]
     pub push_to: Option<String>,
 }
 
-/// What is asked of the forge.
+/// Controls the pull request that `propose` opens.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Pull request")]
 pub struct PullArgs {
     /// Push the branch and open or update its pull request
     ///
     /// The token comes from the variable of the forge, such as `GITHUB_TOKEN`.
+    #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
     pub pr: bool,
+
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::Kind>,
+
     /// Another label for the pull request, repeatable
+    #[arg(long, env = "LEEWARD_LABEL", value_delimiter = ',')]
     pub label: Vec<String>,
+
     /// User to ask for a review, repeatable
     ///
     /// GitHub also accepts ORG/TEAM.
+    #[arg(long, env = "LEEWARD_REVIEWER", value_name = "USER", value_delimiter = ',')]
     pub reviewer: Vec<String>,
+
     /// Open the pull request as a draft
+    #[arg(long, env = "LEEWARD_DRAFT", value_parser = BoolishValueParser::new())]
     pub draft: bool,
+
     /// Reopen the pull request if somebody closed it
+    #[arg(long, env = "LEEWARD_REOPEN", value_parser = BoolishValueParser::new())]
     pub reopen: bool,
+
     /// Add a preview to the pull request from these saved live objects, repeatable
+    #[arg(long, env = "LEEWARD_LIVE", value_name = "PATH", value_delimiter = ',')]
     pub live: Vec<PathBuf>,
+
     /// Kubeconfig context of the clusters that have none in leeward.yaml
     ///
     /// With it, the pull request shows a preview, and --stage resume finds the backup that it needs.
+    #[arg(long, env = "LEEWARD_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
+
     /// Kubeconfig file for --context [default: `KUBECONFIG`, else ~/.kube/config]
+    #[arg(long, env = "LEEWARD_KUBECONFIG", value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
 }
 
-/// Where a preview or a verdict is shown beside the terminal.
+/// Controls whether a report is posted on a pull request.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Pull request")]
 pub struct CommentArgs {
     /// Post the answer as a comment on the pull request, or update that comment
+    #[arg(long, env = "LEEWARD_COMMENT", value_parser = BoolishValueParser::new())]
     pub comment: bool,
+
     /// Number of the pull request [default: the one that the pipeline runs for, else that of the branch]
+    #[arg(long, env = "LEEWARD_PULL_REQUEST", value_name = "NUMBER")]
     pub pull_request: Option<u64>,
+
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::Kind>,
+
     /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 }
 
-/// The files by which a pipeline's steps tell each other; the pipeline sets the variables.
+/// The files in which a CI pipeline receives results. The pipeline sets these through variables.
 #[derive(Debug, Clone, Default, Args)]
 pub struct PipelineArgs {
-    /// Names and values for the next steps
-    #[arg(env = "GITHUB_OUTPUT", hide = true)]
+    /// File for the step outputs of GitHub Actions
+    #[arg(long, env = "GITHUB_OUTPUT", hide = true)]
     pub github_output: Option<PathBuf>,
-    /// Markdown for the page of the run
-    #[arg(env = "GITHUB_STEP_SUMMARY", hide = true)]
+
+    /// File for the Markdown job summary of GitHub Actions
+    #[arg(long, env = "GITHUB_STEP_SUMMARY", hide = true)]
     pub github_step_summary: Option<PathBuf>,
-    /// Names and values for the next jobs, as GitLab reads them
-    #[arg(hide = true)]
+
+    /// File for a dotenv report of GitLab CI
+    #[arg(long, env = "LEEWARD_DOTENV", hide = true)]
     pub dotenv: Option<PathBuf>,
-    /// Commands that annotate the page of the run, for the step to print
-    #[arg(hide = true)]
+
+    /// File for GitHub Actions annotations, which the step then has to print
+    #[arg(long, env = "LEEWARD_ANNOTATIONS", hide = true)]
     pub annotations: Option<PathBuf>,
 }

@@ -1,32 +1,37 @@
-//! Arguments of `plan` and `propose`: what to recover, where to, and how. `verify` takes the stage from here.
+//! The flags of `leeward plan` and `leeward propose`.
 
 use std::path::PathBuf;
 
+use clap::builder::BoolishValueParser;
 use clap::{Args, ValueEnum};
 use jiff::civil::Date;
 use serde::Serialize;
 
 use super::ClusterArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
-use super::flags::context;
+use super::help::describe_context;
 use super::publish::{PipelineArgs, PullArgs, PushArgs};
 use crate::model::incident::{Action, Stage};
 
 /// Arguments of `plan`.
 #[derive(Debug, Args)]
-#[command(mut_args = context("Kubeconfig context of the clusters that have none in leeward.yaml"))]
+#[command(mut_args = describe_context("Kubeconfig context of the clusters that have none in leeward.yaml"))]
 pub struct PlanArgs {
-    /// What to recover
     #[command(flatten)]
     pub recovery: RecoveryArgs,
+
     /// Write the overlay and the edited files to this folder, which has to be empty or new
+    #[arg(long, env = "LEEWARD_OUT", value_name = "DIR")]
     pub out: Option<PathBuf>,
+
     /// Print the commands that make this change without Git, while the forge or the controller is down. leeward runs none
+    #[arg(long, env = "LEEWARD_DIRECT", value_parser = BoolishValueParser::new())]
     pub direct: bool,
+
     /// With --direct: kubeconfig context of a Flux or Argo CD that deploys to another API server
-    #[arg(value_name = "NAME")]
+    #[arg(long, env = "LEEWARD_CONTROLLER_CONTEXT", value_name = "NAME")]
     pub controller_context: Option<String>,
-    /// Which API server
+
     #[command(flatten)]
     pub live: ClusterArgs,
 }
@@ -34,135 +39,192 @@ pub struct PlanArgs {
 /// Arguments of `propose`.
 #[derive(Debug, Args)]
 pub struct ProposeArgs {
-    /// What to recover
     #[command(flatten)]
     pub recovery: RecoveryArgs,
+
     /// Sign the commit, whatever Git's settings say
+    #[arg(long, env = "LEEWARD_SIGN", value_parser = BoolishValueParser::new())]
     pub sign: bool,
+
     /// Do not sign the commit, whatever Git's settings say
+    #[arg(long, env = "LEEWARD_NO_SIGN", value_parser = BoolishValueParser::new())]
     pub no_sign: bool,
-    /// Where the commit goes
+
     #[command(flatten)]
     pub push: PushArgs,
-    /// The pull request
+
     #[command(flatten)]
     pub pull: PullArgs,
-    /// Where a pipeline reads the result
+
     #[command(flatten)]
     pub pipeline: PipelineArgs,
 }
 
-/// What to recover, where to, and how: shared by `plan` and `propose`.
+/// The flags that `plan` and `propose` share.
 #[derive(Debug, Clone, Args)]
 pub struct RecoveryArgs {
-    /// Which repository
     #[command(flatten)]
     pub repository: RepositoryArgs,
-    /// Which clusters
+
     #[command(flatten)]
     pub selection: SelectionArgs,
-    /// Where to
+
     #[command(flatten)]
     pub target: TargetArgs,
-    /// Which incident and stage
+
     #[command(flatten)]
     pub incident: IncidentArgs,
 }
 
-/// Which repository.
+/// Selects the repository and controls how it is built.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Repository")]
 pub struct RepositoryArgs {
     /// The GitOps repository, or a folder in it
-    #[arg(default_value = ".")]
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
+
     /// Revision to start from [default: the remote's default branch, else the checked-out one]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
+
     /// Read leeward.yaml from this file [default: that of the base; `plan` prefers one that is not committed]
+    #[arg(long, env = "LEEWARD_CONFIG", value_name = "FILE")]
     pub config: Option<PathBuf>,
+
     /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
+
     /// Add a kustomization to a folder of plain manifests. This changes how the controller reads the folder
+    #[arg(long, env = "LEEWARD_CREATE_KUSTOMIZATION", value_parser = BoolishValueParser::new())]
     pub create_kustomization: bool,
-    /// The builder
+
     #[command(flatten)]
     #[serde(flatten)]
     pub builder: BuilderArgs,
 }
 
-/// Which clusters.
+/// Selects the failed storage and the database clusters to recover.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Clusters")]
 pub struct SelectionArgs {
     /// Only this cluster, repeatable [default: all that back up to the failed endpoint]
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
     pub cluster: Vec<String>,
+
     /// All clusters that back up to the failed endpoint, which is the default
+    #[arg(long, env = "LEEWARD_ALL", value_parser = BoolishValueParser::new())]
     pub all: bool,
+
     /// Leave out this cluster, repeatable
+    #[arg(long, env = "LEEWARD_EXCLUDE", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
     pub exclude: Vec<String>,
+
     /// The storage that failed, or that a move leaves
     /// [default: that of the diagnosis or of the open incident, else the only one in use]
+    #[arg(long, env = "LEEWARD_STORAGE", value_name = "NAME")]
     pub storage: Option<String>,
+
     /// Only this storage, not the others on its endpoint
+    #[arg(long, env = "LEEWARD_ONLY_STORAGE", value_parser = BoolishValueParser::new())]
     pub only_storage: bool,
+
     /// Version of the operator, if neither leeward.yaml nor crVersion has it
+    #[arg(long, env = "LEEWARD_OPERATOR_VERSION", value_name = "VERSION")]
     pub operator_version: Option<String>,
 }
 
-/// Where to.
+/// Selects or defines the storage that backups move to.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Target")]
 pub struct TargetArgs {
     /// A target of leeward.yaml, a storage that the cluster has, or a name for the new storage below
     /// [default: the only target that fits]
+    #[arg(long, env = "LEEWARD_TO", value_name = "TARGET")]
     pub to: Option<String>,
+
     /// New S3 storage: `https://HOST[:PORT]`
+    #[arg(long, env = "LEEWARD_ENDPOINT", value_name = "URL")]
     pub endpoint: Option<String>,
+
     /// New S3 storage: bucket
+    #[arg(long, env = "LEEWARD_BUCKET")]
     pub bucket: Option<String>,
+
     /// New S3 storage: region
+    #[arg(long, env = "LEEWARD_REGION")]
     pub region: Option<String>,
+
     /// New S3 storage: prefix. Each cluster gets its own folder below it
+    #[arg(long, env = "LEEWARD_PREFIX")]
     pub prefix: Option<String>,
+
     /// New S3 storage, or rotation: the Secret with the keys. You have to create it
+    #[arg(long, env = "LEEWARD_CREDENTIALS_SECRET", value_name = "NAME")]
     pub credentials_secret: Option<String>,
+
     /// The day on which the key in that Secret ends, `YYYY-MM-DD`. `status` warns before
+    #[arg(long, env = "LEEWARD_KEY_EXPIRES", value_name = "DATE")]
     pub key_expires: Option<Date>,
+
     /// New S3 storage: Secret and key with the CA certificate
+    #[arg(long, env = "LEEWARD_CA_SECRET", value_name = "NAME/KEY")]
     pub ca_secret: Option<String>,
+
     /// New volumes: size of each. One volume holds one backup
+    #[arg(long, env = "LEEWARD_SIZE", value_name = "QUANTITY")]
     pub size: Option<String>,
+
     /// New volumes: `StorageClass`
+    #[arg(long, env = "LEEWARD_STORAGE_CLASS", value_name = "NAME")]
     pub storage_class: Option<String>,
+
     /// How many backups each moved schedule keeps [default: as before, 2 on volumes]
+    #[arg(long, env = "LEEWARD_RETENTION", value_name = "COUNT")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..))]
     pub retention: Option<u32>,
 }
 
-/// Which incident and stage.
+/// Selects the incident and its stage.
 #[derive(Debug, Clone, Args, Serialize)]
 #[command(next_help_heading = "Incident")]
 pub struct IncidentArgs {
     /// What to do [default: failover if the target is S3, buffer if it is volumes]
+    #[arg(long, env = "LEEWARD_ACTION")]
     pub action: Option<Action>,
+
     /// The step of the recovery
-    #[arg(value_enum, default_value_t = Stage::Protect)]
+    #[arg(long, env = "LEEWARD_STAGE", value_enum, default_value_t = Stage::Protect)]
     pub stage: Stage,
+
     /// Id of the incident [default: the open one of the same endpoint, else STORAGE-MMDD]
+    #[arg(long, env = "LEEWARD_INCIDENT", value_name = "ID")]
     pub incident: Option<String>,
+
     /// The reason, which is kept in Git
+    #[arg(long, env = "LEEWARD_REASON", value_name = "TEXT")]
     pub reason: Option<String>,
+
     /// Output of `diagnose --format json`. Its cause and evidence go into Git
+    #[arg(long, env = "LEEWARD_DIAGNOSIS", value_name = "FILE")]
     pub diagnosis: Option<PathBuf>,
+
     /// For stage resume of one cluster: a Backup that succeeded on the target
+    #[arg(long, env = "LEEWARD_CONFIRMED_BACKUP", value_name = "NAME")]
     pub confirmed_backup: Option<String>,
+
     /// For stage resume: a file that `verify --verdict-out` wrote, one for each cluster, repeatable
+    #[arg(long, env = "LEEWARD_VERDICT", value_name = "FILE", value_delimiter = ',')]
     pub verdict: Vec<PathBuf>,
-    /// The cluster in which to look for such a Backup. It has no flag of its own
+
+    /// The API server to read Backups from. It is filled in after parsing, from `--context` and `--kubeconfig`.
     #[arg(skip)]
+    // RENAME: live_cluster
     pub look: Option<ClusterArgs>,
+
     /// How the overlay takes effect
-    #[arg(value_enum, default_value_t = Activation::Auto)]
+    #[arg(long, env = "LEEWARD_ACTIVATION", value_enum, default_value_t = Activation::Auto)]
     pub activation: Activation,
 }
 

@@ -1,75 +1,94 @@
-//! The flags of `status`: which incidents, which cluster is looked at, and what only a person knows of time. Must never
-//! resolve anything: commands do.
+//! The flags of `leeward status`.
 
 use std::path::PathBuf;
 
 use clap::Args;
+use clap::builder::BoolishValueParser;
 
 use super::ClusterArgs;
 use super::build::{BuilderArgs, LoadRestrictor};
-use super::flags::context;
+use super::help::describe_context;
 use crate::forge;
 
 /// Arguments of `status`.
 #[derive(Debug, Clone, Args)]
-#[command(mut_args = context("Kubeconfig context of the cluster, to show its state and newest backups too"))]
+#[command(mut_args = describe_context("Kubeconfig context of the cluster, to show its state and newest backups too"))]
 pub struct StatusArgs {
-    /// Which incidents
     #[command(flatten)]
+    // RENAME: filter
     pub which: WhichArgs,
-    /// Which cluster
+
     #[command(flatten)]
     pub cluster: ClusterArgs,
-    /// What the forge is asked
+
     #[command(flatten)]
     pub forge: StatusForgeArgs,
-    /// What only a person knows
+
     #[command(flatten)]
     pub clock: ClockArgs,
-    /// Who builds
+
     #[command(flatten)]
     pub builder: BuilderArgs,
 }
 
-/// Which incidents of which repository.
+/// Selects the repository and the incidents to list.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Incidents")]
+// RENAME: IncidentFilterArgs
 pub struct WhichArgs {
     /// The GitOps repository, or a folder in it
-    #[arg(default_value = ".")]
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
+
     /// Revision that changes are merged into [default: the remote's default branch, else the checked-out one]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
+
     /// Show only this incident
+    #[arg(long, env = "LEEWARD_INCIDENT", value_name = "ID")]
     pub incident: Option<String>,
+
     /// Show only the incidents of this cluster, repeatable
+    #[arg(long, env = "LEEWARD_CLUSTER", value_name = "[ROOT:][NAMESPACE/]NAME", value_delimiter = ',')]
     pub cluster: Vec<String>,
+
     /// Which files a kustomization may read [default: none if Flux deploys the root, else root-only]
+    #[arg(long, env = "LEEWARD_LOAD_RESTRICTOR")]
     pub load_restrictor: Option<LoadRestrictor>,
 }
 
-/// What the forge is asked; nothing unless `--pr` is given.
+/// Controls the lookup of pull requests. The forge is contacted only with `--pr`.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Pull requests")]
 pub struct StatusForgeArgs {
     /// Show the pull request of each branch
+    #[arg(long, env = "LEEWARD_PR", value_parser = BoolishValueParser::new())]
     pub pr: bool,
+
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::Kind>,
+
     /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
 }
 
-/// What only a person knows of how much time there is.
+/// Retention settings that leeward cannot read itself. They determine how long backups and binlogs last.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Risk clock")]
 pub struct ClockArgs {
     /// Days after which the bucket's lifecycle rule deletes objects
+    #[arg(long, env = "LEEWARD_LIFECYCLE_DAYS", value_name = "DAYS")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=36_500))]
     pub lifecycle_days: Option<u32>,
+
     /// Days for which object lock protects each object
+    #[arg(long, env = "LEEWARD_LOCK_DAYS", value_name = "DAYS")]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=36_500))]
     pub lock_days: Option<u32>,
+
     /// Value of `binlog_expire_logs_seconds` on the server [default: from `spec.pxc.configuration`, else `MySQL`'s own]
+    #[arg(long, env = "LEEWARD_BINLOG_EXPIRE_SECONDS", value_name = "SECONDS")]
     pub binlog_expire_seconds: Option<u64>,
 }

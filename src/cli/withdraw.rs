@@ -1,4 +1,4 @@
-//! Flags of `withdraw`: which proposal, and the way to its remote and its forge.
+//! The flags of `leeward withdraw`.
 
 use std::path::PathBuf;
 
@@ -13,18 +13,29 @@ pub struct WithdrawArgs {
     /// Incident whose proposal is taken back
     #[arg(index = 1)]
     pub incident: String,
+
     /// Stage to take back [default: the one that is proposed]
+    #[arg(long, env = "LEEWARD_STAGE")]
     pub stage: Option<Stage>,
+
     /// The GitOps repository, or a folder in it
-    #[arg(default_value = ".")]
+    #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
+
     /// Revision that the proposal would be merged into [default: the remote's default branch, else the checked-out one]
+    #[arg(long, env = "LEEWARD_BASE", value_name = "REV")]
     pub base: Option<String>,
+
     /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
+    #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]
     pub remote: Option<String>,
+
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
+    #[arg(long, env = "LEEWARD_FORGE")]
     pub forge: Option<forge::Kind>,
+
     /// Timeout in seconds for each call of git and of the forge
+    #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]
     #[arg(default_value_t = 60, value_parser = clap::value_parser!(u64).range(1..=86_400))]
     pub timeout: u64,
 }

@@ -1,5 +1,6 @@
-//! One file a verb: arguments → request → stages → report. The glue between rooms.
-//! Must never print: a verb returns its answer, `main` writes it.
+//! One module per command. Each turns flags into a request, calls a workflow, and formats its report.
+//!
+//! Commands return their output, and `main` prints it.
 
 mod backups;
 mod build;
@@ -10,11 +11,11 @@ mod diagnose;
 mod key;
 mod next;
 mod outputs;
-mod page;
 mod plan;
 mod preview;
 mod propose;
 mod recovery;
+mod reference;
 mod status;
 mod verify;
 mod withdraw;
@@ -29,31 +30,32 @@ use crate::failure::usage;
 use crate::report::{Report, StyledText};
 use crate::suggestion::Hint;
 
-/// Ends a screen in an answer: a terminal waits there.
+/// Separates the screens of a long output. An interactive terminal waits for Enter there.
 pub const SCREEN_END: char = '\u{c}';
 
-/// What a verb came to.
+/// The output and exit code of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: CommandOutput
 pub struct Answer {
     /// For stdout.
     pub text: String,
-    /// The exit code.
+    // RENAME: exit_code
     pub code: u8,
     /// The same text with styles, if it is a report for a terminal.
     pub styled: Option<StyledText>,
-    /// For stderr: what went wrong although there is an answer.
+    /// For stderr: an error that did not prevent the report.
     pub failure: Option<crate::failure::Failure>,
-    /// For stderr: what a person has to know of an answer whose text has no room for it.
+    /// For stderr: remarks that are not part of the report.
     pub notes: Vec<String>,
 }
 
 impl Answer {
-    /// Returns an answer of a run that did what it should.
+    // RENAME: success
     pub(crate) fn done(text: String) -> Self {
         Self { text, code: 0, styled: None, failure: None, notes: Vec::new() }
     }
 
-    /// Returns a report in the form that was asked for.
+    // RENAME: from_report
     pub(crate) fn of(report: &impl Report, format: Format) -> Self {
         match format {
             Format::Text | Format::Details => {
@@ -66,26 +68,24 @@ impl Answer {
         }
     }
 
-    /// Says that something that was asked for beside the answer did not come about.
+    /// Records that an additional step, such as posting a comment, failed.
+    // RENAME: add_failure
     fn missed(&mut self, error: &anyhow::Error) {
-        let missed = crate::workflow::errors::outside(error);
-        self.code = self.code.max(missed.kind.exit_code());
-        self.failure.get_or_insert(missed);
+        let failure = crate::workflow::errors::outside(error);
+        self.code = self.code.max(failure.kind.exit_code());
+        self.failure.get_or_insert(failure);
     }
 }
 
-/// Runs a verb; `tell` shows what one that takes its time is at.
-///
-/// # Errors
-/// Fails as the verb does; the kind of the failure decides the exit code.
-pub fn run(cli: &Cli, now: Timestamp, tell: &dyn Fn(&str)) -> anyhow::Result<Answer> {
-    let has_one_form =
+/// Runs the command in `cli`. Commands that wait pass their current state to `show_progress`.
+pub fn run(cli: &Cli, now: Timestamp, show_progress: &dyn Fn(&str)) -> anyhow::Result<Answer> {
+    let is_text_only =
         matches!(cli.verb, Verb::Demo(_) | Verb::Build(_) | Verb::Schema { .. } | Verb::Completions { .. } | Verb::Man);
-    if has_one_form && cli.format != Format::Text {
-        let verb = cli.verb.name();
+    if is_text_only && cli.format != Format::Text {
+        let name = cli.verb.name();
         let format = cli.format.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default();
-        return Err(usage(format!("`{verb}` has only one format, so `--format {format}` does not work"))
-            .hint("--format text")
+        return Err(usage(format!("`{name}` has only one format, so `--format {format}` does not work"))
+            .hint(Hint::flag("--format", "text"))
             .into());
     }
     let format = if cli.details && cli.format == Format::Text { Format::Details } else { cli.format };
@@ -99,29 +99,30 @@ pub fn run(cli: &Cli, now: Timestamp, tell: &dyn Fn(&str)) -> anyhow::Result<Ans
         Verb::Status(args) => status::run(args, format, now),
         Verb::Backups(args) => backups::run(args, format, now),
         Verb::Key(args) => key::run(args, format, now),
-        Verb::Verify(args) => verify::run(args, format, now, tell),
+        Verb::Verify(args) => verify::run(args, format, now, show_progress),
         Verb::Withdraw(args) => withdraw::run(args, format),
-        Verb::Schema { of } => page::schema(*of),
+        Verb::Schema { of } => reference::schema(*of),
         Verb::Completions { shell } => Ok(Answer::done(complete::script(*shell)?)),
-        Verb::Man => page::man(),
+        Verb::Man => reference::man(),
         Verb::Overview(args) => status::overview(args, format, now),
     }
 }
 
-/// Returns whether a command line without a verb has a repository to tell of.
+/// Returns whether `--repo`, which defaults to the current folder, is inside a Git repository.
 pub fn has_repository(cli: &Cli) -> bool {
     crate::git::Repository::is_around(cli.verb.place().0)
 }
 
-/// Returns a hint as it is typed after a verb: git runs in the repository that was given; a flag that the verb lacks is no
-/// help.
-pub fn typed_hint(verb: &Verb, hint: &Hint) -> Option<Hint> {
+/// Points a hint at the command's repository. Returns `None` if it suggests a flag that the command does not accept.
+// RENAME: adapt_hint
+pub fn typed_hint(command: &Verb, hint: &Hint) -> Option<Hint> {
     if let Hint::Flags(flags) = hint {
         let flag = flags.flag_names().next()?.strip_prefix("--");
-        let command = Cli::command();
-        let own = command.find_subcommand(verb.name()).into_iter().flat_map(clap::Command::get_arguments);
-        return own.chain(command.get_arguments()).any(|arg| arg.get_long() == flag).then(|| hint.clone());
+        let program = Cli::command();
+        let command_args = program.find_subcommand(command.name()).into_iter().flat_map(clap::Command::get_arguments);
+        let is_accepted = command_args.chain(program.get_arguments()).any(|arg| arg.get_long() == flag);
+        return is_accepted.then(|| hint.clone());
     }
-    let (repo, base) = verb.place();
+    let (repo, base) = command.place();
     Some(hint.clone().in_repository(repo, base))
 }

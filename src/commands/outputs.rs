@@ -1,5 +1,7 @@
-//! What the steps of a pipeline tell each other and the page of the run: names with values, a summary, annotations, in the
-//! files that the pipeline names. Must never let a value end itself and begin another name or another command.
+//! Passes a command's results to a CI pipeline: step outputs, a job summary and annotations for GitHub Actions, and a
+//! dotenv report for GitLab CI.
+//!
+//! Values can come from the repository or the cluster, so they are escaped to prevent injected variables and commands.
 
 use std::collections::BTreeSet;
 use std::io::Write as _;
@@ -14,137 +16,131 @@ use crate::model::finding::{Finding, Level};
 use crate::report;
 use crate::workflow::errors::causes;
 
-/// What a run came to, for a pipeline.
+/// The results that a command passes to the pipeline.
 #[derive(Debug, Clone, Default)]
 pub(super) struct StepOutputs {
-    /// Names and values; a value that is not known is empty.
+    /// The outputs by name. If a name appears twice, the first value is used.
     pub(super) values: Vec<(&'static str, String)>,
-    /// Markdown for the page of the run.
+    /// Markdown for the job summary.
     pub(super) summary: Option<String>,
-    /// What the run found.
+    /// Warnings and errors among these become annotations.
     pub(super) findings: Vec<Finding>,
-    /// What exit code 1 means, where it means something else than differences.
+    /// The `exit-meaning` output for exit code 1. The default is `differences`.
+    // RENAME: exit_1_meaning
     pub(super) found: Option<&'static str>,
 }
 
-/// What a run came to: its answer, and what a pipeline is told.
+// RENAME: StepResult
 pub(super) type Ended = anyhow::Result<(Answer, StepOutputs)>;
 
-/// Writes what a run came to where the pipeline reads it, and returns the answer.
+/// Writes the pipeline's files, even if the command failed. Each output in `names` is written, if necessary as empty.
 ///
 /// # Errors
-/// Fails as the run did, and where a file cannot be written.
-pub(super) fn written(args: &PipelineArgs, names: &[&'static str], ended: Ended) -> anyhow::Result<Answer> {
-    let result = write(args, names, &ended);
-    let (answer, _) = ended?;
-    result?;
-    Ok(answer)
+/// Returns the command's error, or else the error from writing a file.
+// RENAME: finish_step
+pub(super) fn written(args: &PipelineArgs, names: &[&'static str], result: Ended) -> anyhow::Result<Answer> {
+    let write_result = write_files(args, names, &result);
+    let (output, _) = result?;
+    write_result?;
+    Ok(output)
 }
 
-/// Writes the files.
-fn write(args: &PipelineArgs, names: &[&'static str], ended: &Ended) -> anyhow::Result<()> {
-    let (code, told) = match ended {
-        Ok((answer, told)) => (answer.code, told.clone()),
+fn write_files(args: &PipelineArgs, names: &[&'static str], result: &Ended) -> anyhow::Result<()> {
+    let (code, step) = match result {
+        Ok((output, step)) => (output.code, step.clone()),
         Err(error) => (kind_of(error).exit_code(), StepOutputs::default()),
     };
-    let value = |name: &&'static str| {
-        let known = told.values.iter().find(|(known, _)| known == name);
-        (*name, known.map(|(_, value)| one_line(value)).unwrap_or_default())
-    };
-    let values = names.iter().map(value).chain([("exit-meaning", meaning(code, &told).to_owned())]);
-    let values: Vec<(&str, String)> = values.collect();
+    let mut values = Vec::new();
+    for name in names {
+        let entry = step.values.iter().find(|(key, _)| key == name);
+        values.push((*name, entry.map(|(_, value)| one_line(value)).unwrap_or_default()));
+    }
+    values.push(("exit-meaning", exit_meaning(code, &step).to_owned()));
     if let Some(path) = &args.github_output {
-        append(path, &lines(&values, &delimiter()?))?;
+        append(path, &format_github_outputs(&values, &random_delimiter()?))?;
     }
     if let Some(path) = &args.dotenv {
-        append(path, &dotenv(&values))?;
+        append(path, &format_dotenv(&values))?;
     }
-    if let (Some(path), Some(summary)) = (&args.github_step_summary, &told.summary) {
+    if let (Some(path), Some(summary)) = (&args.github_step_summary, &step.summary) {
         append(path, summary)?;
     }
     if let Some(path) = &args.annotations {
-        append(path, &annotations(ended))?;
+        append(path, &format_annotations(result))?;
     }
     Ok(())
 }
 
-/// Returns the word for an exit code.
-fn meaning(code: u8, told: &StepOutputs) -> &'static str {
+fn exit_meaning(code: u8, step: &StepOutputs) -> &'static str {
     match code {
         0 => "done",
-        1 => told.found.unwrap_or("differences"),
+        1 => step.found.unwrap_or("differences"),
         2 => "usage",
         3 => "refused",
         _ => "outside",
     }
 }
 
-/// Returns names and values as GitHub reads them.
-fn lines(values: &[(&str, String)], delimiter: &str) -> String {
+fn format_github_outputs(values: &[(&str, String)], delimiter: &str) -> String {
     let line = |(name, value): &(&str, String)| format!("{name}<<{delimiter}\n{value}\n{delimiter}\n");
     values.iter().map(line).collect()
 }
 
-/// Returns names and values as GitLab reads them: `PROPOSAL_` before them, since jobs that follow must not take them for
-/// flags of leeward.
-fn dotenv(values: &[(&str, String)]) -> String {
+/// The prefix is `PROPOSAL_`, because later jobs would read `LEEWARD_` variables as flags.
+fn format_dotenv(values: &[(&str, String)]) -> String {
     let name = |name: &str| name.to_ascii_uppercase().replace('-', "_");
     let line = |(key, value): &(&str, String)| format!("PROPOSAL_{}={value}\n", name(key));
     values.iter().map(line).collect()
 }
 
-/// Returns the commands that annotate the page of the run.
-fn annotations(ended: &Ended) -> String {
-    let (findings, notes, failure) = match ended {
-        Ok((answer, told)) => {
-            let failure = answer.failure.as_ref().map(|failure| (failure.fact.clone(), failure.hint.clone()));
-            (told.findings.clone(), answer.notes.clone(), failure)
+/// Returns the GitHub Actions workflow commands for errors, warnings and notes, without duplicates.
+fn format_annotations(result: &Ended) -> String {
+    let (findings, notes, failure) = match result {
+        Ok((output, step)) => {
+            let failure = output.failure.as_ref().map(|failure| (failure.fact.clone(), failure.hint.clone()));
+            (step.findings.clone(), output.notes.clone(), failure)
         }
         Err(error) => (Vec::new(), Vec::new(), Some((causes(error).join(": "), hint_of(error).cloned()))),
     };
-    let mut all: Vec<String> = Vec::new();
-    if let Some((fact, hint)) = failure {
-        all.push(annotation("error", "leeward", &fact, hint.map(|hint| hint.to_string()).as_deref()));
+    let mut commands: Vec<String> = Vec::new();
+    if let Some((message, hint)) = failure {
+        commands.push(format_annotation("error", "leeward", &message, hint.map(|hint| hint.to_string()).as_deref()));
     }
     for finding in &findings {
-        let weight = match finding.level {
+        let severity = match finding.level {
             Level::Refuse => "error",
             Level::Warn => "warning",
             Level::Note => continue,
         };
-        all.push(annotation(weight, finding.id, &finding.fact, finding.hint_text().as_deref()));
+        commands.push(format_annotation(severity, finding.id, &finding.fact, finding.hint_text().as_deref()));
     }
-    all.extend(notes.iter().map(|note| annotation("notice", "leeward", note, None)));
-    let mut said = BTreeSet::new();
-    all.retain(|line| said.insert(line.clone()));
-    all.concat()
+    commands.extend(notes.iter().map(|note| format_annotation("notice", "leeward", note, None)));
+    let mut seen = BTreeSet::new();
+    commands.retain(|line| seen.insert(line.clone()));
+    commands.concat()
 }
 
-fn annotation(weight: &str, title: &str, fact: &str, hint: Option<&str>) -> String {
+fn format_annotation(severity: &str, title: &str, message: &str, hint: Option<&str>) -> String {
     let hint = hint.map(|hint| format!("\nhint: {}", report::escaped(hint))).unwrap_or_default();
-    let text = data(&format!("{}{hint}", report::escaped(fact)));
-    format!("::{weight} title={}::{text}\n", data(title).replace(':', "%3A").replace(',', "%2C"))
+    let text = escape_command_data(&format!("{}{hint}", report::escaped(message)));
+    format!("::{severity} title={}::{text}\n", escape_command_data(title).replace(':', "%3A").replace(',', "%2C"))
 }
 
-/// Returns a text as the data of a command of the runner.
-fn data(text: &str) -> String {
+fn escape_command_data(text: &str) -> String {
     text.replace('%', "%25").replace('\r', "%0D").replace('\n', "%0A")
 }
 
-/// Returns a value without what would end it.
+/// Replaces line breaks and other control characters with spaces.
 fn one_line(value: &str) -> String {
     value.replace(char::is_control, " ")
 }
 
-/// Returns a word that no value can hold by chance.
-fn delimiter() -> anyhow::Result<String> {
-    let one = getrandom::u64();
-    let other = getrandom::u64();
-    let fault = |error| anyhow::anyhow!("failed to generate random bytes: {error}");
-    Ok(format!("leeward-{:016x}{:016x}", one.map_err(fault)?, other.map_err(fault)?))
+/// Returns a delimiter that a value cannot guess or contain by chance.
+fn random_delimiter() -> anyhow::Result<String> {
+    let random = || getrandom::u64().map_err(|error| anyhow::anyhow!("failed to generate random bytes: {error}"));
+    Ok(format!("leeward-{:016x}{:016x}", random()?, random()?))
 }
 
-/// Adds a text to a file.
 fn append(path: &Path, text: &str) -> anyhow::Result<()> {
     let context = || format!("failed to write to `{}`", path.display());
     let mut file = std::fs::OpenOptions::new().append(true).create(true).open(path).with_context(context)?;

@@ -1,5 +1,7 @@
-//! The forge of a remote: found by its address, asked with the token of the environment.
-//! Must never fall back to another forge or another token.
+//! Connects workflows to the forge (such as GitHub or GitLab) that hosts a Git remote.
+//!
+//! The forge is detected from the remote's URL, and the token comes from the environment. If either fails, no other
+//! forge or token is tried.
 
 use std::path::Path;
 use std::time::Duration;
@@ -10,14 +12,16 @@ use crate::forge::{Did, Environment, Forge, Kind, Project, PullRequest, State, T
 use crate::git::{Remote, Repository};
 use crate::kubernetes::Access;
 use crate::report::PullLine;
+use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::config_in;
 
-/// Returns the project that a remote is on its forge.
-pub(crate) fn project(remote: &Remote<'_>, asked: Option<Kind>) -> Result<Project, Failure> {
-    Project::detect(remote.url(), asked, &Environment::read())
+/// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
+// RENAME: detect_project
+pub(crate) fn project(remote: &Remote<'_>, kind: Option<Kind>) -> Result<Project, Failure> {
+    Project::detect(remote.url(), kind, &Environment::read())
 }
 
-/// Returns the way to a project's forge, whose answers may each take as long as `--timeout` says; asks nothing yet.
+/// Creates a client without sending a request. `timeout` applies to each request.
 pub(crate) fn connect(project: Project, timeout: u64) -> Result<Forge, Failure> {
     let token = Token::choose(&project, &Environment::read())?;
     Forge::connect(project, token, Duration::from_secs(timeout))
@@ -40,16 +44,18 @@ pub(crate) fn require_configured_context(flag: Option<&str>, repo: &Path, base: 
         }
     }
 
-    Err(usage(format!("`{flag}` needs `--context`, or a `context` in leeward.yaml")).hint("--context NAME").into())
+    let message = format!("`{flag}` needs `--context`, or a `context` in leeward.yaml");
+    Err(usage(message).hint(Hint::flag("--context", placeholder("NAME"))).into())
 }
 
-/// Returns whether the remote that counts is on a forge, as far as its address tells; asks nobody.
+/// Returns whether the URL of the default remote belongs to a known forge. Sends no request.
 pub(crate) fn is_on_forge(repository: &Repository) -> bool {
     let url = repository.remote_url().ok().flatten();
     url.is_some_and(|url| Project::detect(&url, None, &Environment::read()).is_ok())
 }
 
-/// Returns the word by which reports say how a pull request stands.
+/// Returns the name that reports use for the state of a pull request.
+// RENAME: state_name
 pub(crate) fn state_word(state: &State) -> &'static str {
     match state {
         State::Open => "open",
@@ -59,8 +65,8 @@ pub(crate) fn state_word(state: &State) -> &'static str {
     }
 }
 
-/// Returns how a pull request is reported.
-pub(crate) fn pull_line(pull: &PullRequest, did: Did) -> PullLine {
+/// Converts a pull request into its entry in a report.
+pub(crate) fn pull_line(pull: &PullRequest, operation: Did) -> PullLine {
     let merged_as = match &pull.state {
         State::Merged { commit } => commit.clone(),
         _ => None,
@@ -68,7 +74,7 @@ pub(crate) fn pull_line(pull: &PullRequest, did: Did) -> PullLine {
     PullLine {
         number: pull.number,
         url: pull.url.clone(),
-        operation: did.word().to_owned(),
+        operation: operation.word().to_owned(),
         state: state_word(&pull.state).to_owned(),
         merged_as,
     }

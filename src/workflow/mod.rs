@@ -1,7 +1,10 @@
 //! The work behind the commands. A workflow takes a request, reads Git, Kubernetes and S3 through the adapters, lets
 //! `leeward_core` decide, and returns a report. Workflows know no command-line types and can call each other.
 
+pub(crate) mod build;
 pub(crate) mod cluster_lookup;
+pub(crate) mod comments;
+pub(crate) mod completion;
 pub(crate) mod declared_clusters;
 pub mod errors;
 pub(crate) mod files;

@@ -1,4 +1,4 @@
-//! `schema`, `man`: pages made from the types and the command line.
+//! `leeward schema` and `leeward man`: print reference material that is generated from the code.
 
 use clap::CommandFactory as _;
 
@@ -7,9 +7,8 @@ use crate::cli::{Cli, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{DiagnosisReport, StatusReport, VerdictReport};
 
-/// Returns a JSON Schema.
-pub(super) fn schema(of: SchemaArg) -> anyhow::Result<Answer> {
-    let schema = match of {
+pub(super) fn schema(document: SchemaArg) -> anyhow::Result<Answer> {
+    let schema = match document {
         SchemaArg::Config => schemars::schema_for!(Config),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
         SchemaArg::Status => schemars::schema_for!(StatusReport),
@@ -18,7 +17,6 @@ pub(super) fn schema(of: SchemaArg) -> anyhow::Result<Answer> {
     Ok(Answer::done(serde_json::to_string_pretty(&schema)? + "\n"))
 }
 
-/// Returns the manual page.
 pub(super) fn man() -> anyhow::Result<Answer> {
     let mut page = Vec::new();
     clap_mangen::Man::new(Cli::command()).render(&mut page)?;

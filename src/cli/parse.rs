@@ -1,0 +1,186 @@
+//! Parses the command line, and fills in the values that depend on whether a flag or only its variable was set.
+
+use std::ffi::OsString;
+
+use clap::builder::Resettable;
+use clap::error::ErrorKind;
+use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
+
+use super::flag_rules::{
+    find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name, missing_flag_error,
+};
+use super::{Cli, ClusterArgs, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs, Verb};
+use crate::model::incident::Stage;
+
+/// The flags that select a Kubernetes API server.
+const SERVER_FLAGS: &[&str] = &["context", "kubeconfig"];
+
+impl Cli {
+    /// Parses `args`, which start with the program's name, and the `LEEWARD_*` variables.
+    ///
+    /// # Errors
+    /// Returns a usage error. clap also returns the help and the version as errors.
+    // RENAME: parse_args
+    pub fn read(args: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
+        Self::parse_with(Self::command(), &attach_cluster_names(args.into_iter().map(Into::into)))
+    }
+
+    /// Parses `args` as a request for the overview, if `error` from the first attempt is about a missing command.
+    pub fn parse_overview(args: impl IntoIterator<Item = impl Into<OsString>>, error: &clap::Error) -> Option<Self> {
+        if !matches!(error.kind(), ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand | ErrorKind::MissingSubcommand) {
+            return None;
+        }
+
+        // The overview reads the same variables as `status`.
+        let mut cli = Self::read(args.into_iter().map(Into::into).chain([OsString::from("status")])).ok()?;
+        if let Verb::Status(args) = cli.verb {
+            cli.verb = Verb::Overview(args);
+        }
+        Some(cli)
+    }
+
+    /// Parses `args` and ignores the environment.
+    // RENAME: parse_without_variables
+    pub(crate) fn without_variables(args: &[&str]) -> Result<Self, clap::Error> {
+        let program =
+            Self::command().mut_args(ignore_variable).mut_subcommands(|command| command.mut_args(ignore_variable));
+        Self::parse_with(program, &args.iter().map(OsString::from).collect::<Vec<_>>())
+    }
+
+    /// Returns the flags of `plan` or `propose`, so that the answer to a prompt can be added.
+    // RENAME: recovery_args_mut
+    pub fn recovery(&mut self) -> Option<&mut RecoveryArgs> {
+        match &mut self.verb {
+            Verb::Plan(args) => Some(&mut args.recovery),
+            Verb::Propose(args) => Some(&mut args.recovery),
+            _ => None,
+        }
+    }
+
+    fn parse_with(mut program: Command, args: &[OsString]) -> Result<Self, clap::Error> {
+        let matches = program.clone().try_get_matches_from(args)?;
+        let mut cli = Self::from_arg_matches(&matches).map_err(|error| error.format(&mut program))?;
+        let Some((name, matches)) = matches.subcommand() else { return Ok(cli) };
+
+        let ignored = find_variable_to_ignore(name, matches).map_err(|error| add_usage(error, &mut program, name))?;
+        if let Some(flag) = ignored {
+            // Parsing again gives the flag its default value.
+            let program = program.mut_subcommand(name, |command| command.mut_arg(flag, ignore_variable));
+            return Self::parse_with(program, args);
+        }
+
+        resolve_flags(&mut cli.verb, matches).map_err(|error| add_usage(error, &mut program, name))?;
+        Ok(cli)
+    }
+}
+
+fn ignore_variable(arg: Arg) -> Arg {
+    arg.env(Resettable::Reset)
+}
+
+fn add_usage(error: clap::Error, program: &mut Command, command_name: &str) -> clap::Error {
+    // Building adds the program's name to the usage of each command.
+    program.build();
+    error.format(program.find_subcommand_mut(command_name).expect("clap matched this command"))
+}
+
+/// Turns `--cluster -/NAME` into `--cluster=-/NAME`. Reports write an unknown namespace as `-`, which looks like a flag.
+fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
+    let mut attached: Vec<OsString> = Vec::new();
+    for arg in args {
+        match attached.last_mut() {
+            Some(flag) if (flag == "--cluster" || flag == "--exclude") && arg.as_encoded_bytes().starts_with(b"-/") => {
+                flag.push("=");
+                flag.push(arg);
+            }
+            _ => attached.push(arg),
+        }
+    }
+    attached
+}
+
+fn resolve_flags(command: &mut Verb, matches: &ArgMatches) -> Result<(), clap::Error> {
+    match command {
+        Verb::Plan(args) => resolve_plan(args, matches),
+        Verb::Propose(args) => resolve_propose(args, matches)?,
+        Verb::Backups(args) => args.flag_without_context = find_flag_without_context(matches, &["copy_to"]),
+        Verb::Key(args) => args.flag_without_context = find_flag_without_context(matches, &["revoke", "read_secrets"]),
+        Verb::Diagnose(args) => {
+            resolve_evidence(args, matches);
+            if let Some(flag) = find_unused_probe_flag(args, matches) {
+                return Err(missing_flag_error(flag, "probe"));
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
+    // Pipelines set `LEEWARD_CONTEXT` for other commands, and rely on `plan` working without a cluster.
+    let uses_cluster = args.direct || find_on_command_line(matches, SERVER_FLAGS).is_some();
+    if uses_cluster && args.live.is_named() {
+        args.recovery.incident.look = Some(args.live.clone());
+    }
+}
+
+fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), clap::Error> {
+    let pull = &args.pull;
+    let incident = &mut args.recovery.incident;
+    if !pull.pr
+        && incident.stage == Stage::Protect
+        && let Some(flag) = find_on_command_line(matches, SERVER_FLAGS)
+    {
+        return Err(missing_flag_error(flag, "pr"));
+    }
+
+    // The cluster is searched for a successful backup on the target: in stage resume, or if the target failed before.
+    let cluster = ClusterArgs { context: pull.context.clone(), kubeconfig: pull.kubeconfig.clone() };
+    incident.look = cluster.is_named().then_some(cluster);
+    args.push.push |= pull.pr || args.push.push_to.is_some();
+    Ok(())
+}
+
+/// Returns the first of `flags` that is on the command line, unless an API server is selected.
+fn find_flag_without_context(matches: &ArgMatches, flags: &[&'static str]) -> Option<String> {
+    if SERVER_FLAGS.iter().any(|flag| is_set(matches, flag)) {
+        return None;
+    }
+    find_on_command_line(matches, flags).map(long_name)
+}
+
+/// Adds the file operands to `--log`. Evidence on the command line overrides the variables for logs and the API server.
+fn resolve_evidence(args: &mut DiagnoseArgs, matches: &ArgMatches) {
+    let evidence = &mut args.evidence;
+    if !evidence.files.is_empty() && !is_on_command_line(matches, "log") {
+        evidence.log.clear();
+    }
+    evidence.log.append(&mut evidence.files);
+
+    let has_other_evidence = find_on_command_line(matches, &["files", "log", "evidence", "probe"]).is_some();
+    if has_other_evidence && find_on_command_line(matches, SERVER_FLAGS).is_none() {
+        args.live.cluster = ClusterArgs::default();
+    }
+}
+
+/// Returns a flag on the command line that configures a probe which will not run.
+fn find_unused_probe_flag(args: &DiagnoseArgs, matches: &ArgMatches) -> Option<&'static str> {
+    // `--cluster` implies a probe of its storages, unless logs or saved evidence are given too.
+    let has_only_cluster =
+        !args.subject.cluster.is_empty() && args.evidence.log.is_empty() && args.evidence.evidence.is_empty();
+    let sends_requests =
+        args.probe.probe.is_some() || has_only_cluster || find_on_command_line(matches, SERVER_FLAGS).is_some();
+    let is_probe_without_url = args.probe.probe.as_deref() == Some("");
+
+    let mut unused = Vec::new();
+    if is_probe_without_url {
+        unused.extend(["region", "no_verify_tls"]);
+    }
+    if !sends_requests {
+        unused.push("timeout");
+    }
+    if !sends_requests || args.probe.no_probe {
+        unused.extend(["ca_file", "credentials", "write_probe"]);
+    }
+    find_on_command_line(matches, &unused)
+}

@@ -1,0 +1,64 @@
+//! Posts a report as comments on a pull request, or updates those of an earlier run. Other comments are not touched.
+
+use std::time::Duration;
+
+use super::forges::{connect, project};
+use crate::failure::outside;
+use crate::forge::{Commented, Environment, Forge, Kind, Marker};
+use crate::git::{Remote, Repository};
+use crate::suggestion::{Hint, placeholder};
+
+pub(crate) struct CommentRequest<'a> {
+    /// `None` selects the default remote.
+    pub(crate) remote: Option<&'a str>,
+    /// Overrides the detected type of forge.
+    pub(crate) forge: Option<Kind>,
+    /// The time limit for each request.
+    pub(crate) timeout: Duration,
+    /// The kind of report, such as `preview`. Earlier comments of the same kind are replaced.
+    pub(crate) kind: &'static str,
+    /// The default is the pull request that the CI job runs for, or else that of `branch`.
+    pub(crate) pull_request: Option<u64>,
+    pub(crate) branch: &'a str,
+    /// The base branch and the marker that identify a merged or closed pull request. `None` requires an open one.
+    pub(crate) closed_pull: Option<(&'a str, &'a Marker)>,
+}
+
+pub(crate) struct PostedComments {
+    pub(crate) pull_request: u64,
+    pub(crate) operation: Commented,
+}
+
+/// `render` receives the forge's size limit for a comment, and returns the text of each comment.
+pub(crate) fn post_comments(
+    repository: &Repository,
+    request: &CommentRequest<'_>,
+    render: impl FnOnce(usize) -> Vec<String>,
+) -> anyhow::Result<PostedComments> {
+    let remote = repository.remote_for(request.remote, request.timeout)?;
+    let forge = connect(project(&remote, request.forge)?, request.timeout.as_secs())?;
+    let pull_request = match request.pull_request.or_else(|| Environment::read().pull_request(&forge.project)) {
+        Some(number) => number,
+        None => find_pull_request(&forge, &remote, request)?,
+    };
+
+    let comments = render(forge.project.kind.limit());
+    let operation = forge.comment(pull_request, request.kind, &comments)?;
+    Ok(PostedComments { pull_request, operation })
+}
+
+fn find_pull_request(forge: &Forge, remote: &Remote<'_>, request: &CommentRequest<'_>) -> anyhow::Result<u64> {
+    let branch = remote.bare(request.branch);
+    if let Some(pull) = forge.open_pull(branch)? {
+        return Ok(pull.number);
+    }
+    if let Some((base, marker)) = request.closed_pull
+        && let Some(pull) = forge.find(branch, remote.bare(base), marker)?
+    {
+        return Ok(pull.number);
+    }
+
+    let state = if request.closed_pull.is_some() { "known" } else { "open" };
+    let message = format!("there is no {state} pull request of `{branch}`");
+    Err(outside(message).hint(Hint::flag("--pull-request", placeholder("NUMBER"))).into())
+}
