@@ -33,7 +33,8 @@ impl Comments<'_> {
         &self,
         repository: &Repository,
         render: impl FnOnce(usize) -> Vec<String>,
-        (output, step): (&mut Answer, &mut StepOutputs),
+        output: &mut Answer,
+        step: &mut StepOutputs,
     ) {
         let mut operation = "none";
         if self.asked.comment {

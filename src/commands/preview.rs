@@ -34,7 +34,7 @@ fn preview_and_comment(args: &PreviewArgs, format: Format) -> Ended {
         branch: &report.head.name,
         past: None,
     };
-    comments.keep(&repository, |limit| report.comments("preview", limit), (&mut output, &mut step));
+    comments.keep(&repository, |limit| report.comments("preview", limit), &mut output, &mut step);
     Ok((output, step))
 }
 

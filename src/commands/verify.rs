@@ -113,7 +113,7 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> Ended {
         past: Some((&report.base, marker)),
     };
     let repository = Repository::open(&args.proposal.repo)?;
-    comments.keep(&repository, |limit| report.comments("verify", limit), (&mut output, &mut step_outputs));
+    comments.keep(&repository, |limit| report.comments("verify", limit), &mut output, &mut step_outputs);
 
     Ok((output, step_outputs))
 }

@@ -36,7 +36,7 @@ pub(crate) fn post_comments(
     render: impl FnOnce(usize) -> Vec<String>,
 ) -> anyhow::Result<PostedComments> {
     let remote = repository.remote_for(request.remote, request.timeout)?;
-    let forge = connect(project(&remote, request.forge)?, request.timeout.as_secs())?;
+    let forge = connect(project(&remote, request.forge)?, request.timeout)?;
     let pull_request = match request.pull_request.or_else(|| Environment::read().pull_request(&forge.project)) {
         Some(number) => number,
         None => find_pull_request(&forge, &remote, request)?,

@@ -22,9 +22,9 @@ pub(crate) fn project(remote: &Remote<'_>, kind: Option<Kind>) -> Result<Project
 }
 
 /// Creates a client without sending a request. `timeout` applies to each request.
-pub(crate) fn connect(project: Project, timeout: u64) -> Result<Forge, Failure> {
+pub(crate) fn connect(project: Project, timeout: Duration) -> Result<Forge, Failure> {
     let token = Token::choose(&project, &Environment::read())?;
-    Forge::connect(project, token, Duration::from_secs(timeout))
+    Forge::connect(project, token, timeout)
 }
 
 /// Returns the way to the API server that flags name, or the usual one.

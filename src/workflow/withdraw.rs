@@ -161,7 +161,7 @@ impl Withdrawal<'_> {
             return Ok(None);
         };
 
-        let timeout = self.request.timeout.as_secs();
+        let timeout = self.request.timeout;
         let forge = match project(remote, self.request.forge).and_then(|project| connect(project, timeout)) {
             Ok(forge) => forge,
             // A branch that is not on the remote usually has no pull request either.

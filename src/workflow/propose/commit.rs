@@ -87,7 +87,7 @@ fn check_pull_request_base(remote: &Remote<'_>, push: &PushOptions, branch: &str
     let Some(options) = &push.pull_request else { return Ok(()) };
 
     let base = remote.bare(base);
-    let forge = project(remote, options.forge).and_then(|project| connect(project, push.timeout.as_secs()));
+    let forge = project(remote, options.forge).and_then(|project| connect(project, push.timeout));
     let open = forge.ok().and_then(|forge| forge.open_pull(branch).ok().flatten());
     let Some(pull) = open.filter(|pull| pull.base != base) else { return Ok(()) };
 

@@ -44,7 +44,7 @@ impl PullRequestUpdate<'_> {
             }
         }
 
-        let forge = connect(project?, self.push.timeout.as_secs())?;
+        let forge = connect(project?, self.push.timeout)?;
         let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
         if is_merged {
             let pull = forge.find(&branch, base, &marker)?;

@@ -65,7 +65,7 @@ impl PullRequests {
         }
 
         if lookup.is_enabled {
-            self.query_forge(&forges::connect(project, lookup.timeout.as_secs())?, base_branch, records)?;
+            self.query_forge(&forges::connect(project, lookup.timeout)?, base_branch, records)?;
         }
 
         Ok(())
