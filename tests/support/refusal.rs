@@ -1,6 +1,5 @@
 //! Assertions for commands that leeward refuses to carry out.
 
-pub(crate) use crate::support::gitops::FAILOVER; // MOVED
 use crate::support::repo::{Run, TestRepo};
 
 impl TestRepo {

@@ -22,8 +22,6 @@ pub(crate) const NOW: &str = "2026-11-22T10:00:00Z";
 /// A CA bundle with one certificate. It loads much faster than the system's bundle.
 const CA_BUNDLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/unused-ca.crt");
 
-pub(crate) type World = TestRepo; // MOVED
-
 /// A Git repository inside a temporary directory, which is also `HOME` for all commands.
 pub(crate) struct TestRepo {
     /// Shared with the clones and remotes of this repository.
@@ -312,11 +310,6 @@ pub(crate) fn search_path_with_leeward() -> OsString {
 
 fn is_installed(program: &str) -> bool {
     std::env::split_paths(&path()).any(|directory| directory.join(program).is_file())
-}
-
-// MOVED: delete with its last caller.
-pub(crate) fn has_program(_test: &str) -> bool {
-    is_installed("kustomize") || is_installed("kubectl")
 }
 
 /// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's builder.

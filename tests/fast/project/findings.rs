@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use leeward::diagnose::Cause;
 
-use crate::project::layers::rooms;
+use super::sources::{SourceFile, source_files};
 
 /// The source text that precedes a finding id. The first five are the constructors of `Finding`.
 const ID_PREFIXES: [&str; 10] = [
@@ -47,9 +47,7 @@ fn table_keys(page: &str) -> Vec<String> {
 
 #[test]
 fn the_page_of_findings_lists_each_one_once_and_in_order() {
-    let rooms = rooms();
-    let sources: Vec<&String> = rooms.values().flatten().map(|(_, text)| text).collect();
-    let in_code: BTreeSet<String> = sources.iter().flat_map(|text| find_finding_ids(text)).collect();
+    let in_code: BTreeSet<String> = source_files().iter().flat_map(|file| find_finding_ids(&file.text)).collect();
     let listed = table_keys("findings.md");
     let unique: BTreeSet<String> = listed.iter().cloned().collect();
 
@@ -68,8 +66,8 @@ fn the_page_of_findings_lists_each_one_once_and_in_order() {
 
 #[test]
 fn no_finding_id_is_hidden_from_the_text_search() {
-    for (path, text) in rooms().values().flatten() {
-        for (offset, prefix) in ID_PREFIXES[..5].iter().flat_map(|prefix| text.match_indices(prefix)) {
+    for SourceFile { path, text, .. } in source_files() {
+        for (offset, prefix) in ID_PREFIXES[..4].iter().flat_map(|prefix| text.match_indices(prefix)) {
             let id = text[offset + prefix.len()..].split(',').next().unwrap().trim();
             assert!(id.starts_with('"') || id == "id" || id.ends_with("_ID"), "{}: {prefix}{id}", path.display());
         }

@@ -7,6 +7,7 @@ mod build_script;
 mod examples;
 mod findings;
 mod image;
-pub(crate) mod layers;
+mod layers;
 mod pages;
 mod readme;
+mod sources;

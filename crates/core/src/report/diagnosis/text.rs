@@ -29,6 +29,10 @@ pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> StyledT
     if with_details {
         write_details(&mut writer, report);
     } else {
+        if leading.cause == Cause::CannotTell {
+            // A skipped or unclear probe is often the reason why there is no cause.
+            writer.rows("from here", report.places.iter().map(describe_probe));
+        }
         writer.urgent(0, site.iter().flat_map(|site| &site.findings).map(|finding| ("", finding.clone())));
         clock::urgent(&mut writer, &report.clock);
     }
