@@ -16,7 +16,8 @@ fn may_import(importer: &str, imported: &str) -> bool {
     let allowed: &[&str] = match importer {
         "lib" | "main" | "commands" | "kustomize" => return true,
         "workflow" => return !["cli", "commands", "console"].contains(&imported),
-        "process" | "http_client" | "verbose" | "diagnose" | "verify" | "backups" => &[],
+        "process" | "http_client" | "verbose" | "diagnose" | "backups" => &[],
+        "verify" => &["diagnose", "discovery", "preview", "render"],
         "discovery" => &["kustomize"],
         "plan" | "preview" | "publish" => &["discovery"],
         "render" => &["kustomize", "plan"],
