@@ -112,19 +112,20 @@ fn is_json_requested() -> bool {
 /// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the command again.
 fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result<commands::Answer> {
     loop {
-        let ended = commands::run(cli, now, &progress::show);
-        let open = ended.as_ref().err().and_then(|error| error.downcast_ref::<Undecided>());
-        let Some(question) = open.and_then(|open| open.questions.first()).filter(|_| cli.format != Format::Json) else {
-            return ended;
-        };
+        let result = commands::run(cli, now, &progress::show);
+        let undecided = result.as_ref().err().and_then(|error| error.downcast_ref::<Undecided>());
+        let Some(question) = undecided.and_then(|undecided| undecided.questions.first()) else { return result };
+        if cli.format == Format::Json {
+            return result;
+        }
+
         let options: Vec<[String; 2]> = question
             .answers
             .iter()
             .map(|answer| [report::escaped(&answer.value), report::escaped(&answer.description)])
             .collect();
-        let Some((index, args)) = console.pick(question.option.prompt(), &options).zip(cli.recovery()) else {
-            return ended;
-        };
+        let Some(args) = cli.recovery() else { return result };
+        let Some(index) = console.pick(question.option.prompt(), &options) else { return result };
         args.set_option(question.option, question.answers[index].value.clone());
     }
 }

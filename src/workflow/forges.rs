@@ -79,10 +79,3 @@ pub(crate) fn pull_line(pull: &PullRequest, operation: Did) -> PullLine {
         merged_as,
     }
 }
-
-/// Returns the name of a branch without that of the remote before it.
-pub(crate) fn bare<'a>(remote: &Remote<'_>, name: &'a str) -> &'a str {
-    remote.bare(name)
-}
-
-pub(crate) use super::errors::outside; // MOVED

@@ -12,7 +12,7 @@ use serde_json::Value;
 use crate::failure::{Failure, refused};
 use crate::model::live::{Reading, Reason, Trouble};
 use crate::model::object::{Key, Object, ObjectId, PXC_GROUP};
-use crate::model::shell::kubectl_of;
+use crate::model::shell::kubectl_command_for;
 use crate::model::yaml;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::files::{decoded, text};
@@ -152,7 +152,8 @@ fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
 
 fn not_in_files_error(id: &ObjectId) -> Trouble {
     let mut error = Trouble::new(Reason::NotAsked, "the files do not have it, but the cluster may");
-    error.hint = kubectl_of("get", id).map(|command| format!("{command} -o yaml --show-managed-fields").into());
+    error.hint =
+        kubectl_command_for("get", id).map(|command| command.flag("-o", "yaml").switch("--show-managed-fields").into());
     error
 }
 
