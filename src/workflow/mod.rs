@@ -6,6 +6,7 @@ pub(crate) mod cluster_lookup;
 pub(crate) mod comments;
 pub(crate) mod completion;
 pub(crate) mod declared_clusters;
+pub(crate) mod diagnose;
 pub mod errors;
 pub(crate) mod files;
 pub(crate) mod forges;

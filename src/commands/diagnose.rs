@@ -1,0 +1,99 @@
+//! `leeward diagnose`: finds out why backups fail.
+
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::Path;
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::Answer;
+use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
+use crate::kubernetes::Access;
+use crate::suggestion::Subcommand;
+use crate::workflow::RepositoryOptions;
+use crate::workflow::diagnose::{
+    self, CredentialsFile, DiagnoseOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
+};
+
+pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+    let mut request = to_request(args);
+    if !request.has_evidence() && is_stdin_piped() {
+        request.logs = vec!["-".into()];
+        request.is_stdin_implied = true;
+    }
+
+    let DiagnoseOutcome { report, notes, failure } = diagnose::run(&request, now)?;
+
+    let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
+    Ok(Answer { code, failure, notes, ..Answer::of(&report, format) })
+}
+
+fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
+    DiagnoseRequest {
+        subject: DiagnosisSubject {
+            clusters: args.subject.cluster.clone(),
+            storage: args.subject.storage.clone(),
+            target: args.subject.to.clone(),
+        },
+        logs: args.evidence.log.clone(),
+        is_stdin_implied: false,
+        bundles: args.evidence.evidence.clone(),
+        save_to: args.evidence.save.clone(),
+        live: live_access(args),
+        reads_secrets: args.live.read_secrets,
+        probe: to_probe_options(&args.probe),
+        repository: RepositoryOptions { path: args.probe.repo.clone(), base: args.probe.base.clone() },
+        access_flags: args.live.cluster.to_flags(),
+        probe_flags: repeat_flags(Subcommand::Diagnose, &args.probe)
+            .without(&["--probe", "--repo", "--base"])
+            .switch_if("--read-secrets", args.live.read_secrets),
+    }
+}
+
+/// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default server exists.
+fn live_access(args: &DiagnoseArgs) -> Option<Access> {
+    // One request that hangs must leave time for the others.
+    let deadline = args.probe.limit();
+    let request_timeout = (deadline * 2 / 5).max(Duration::from_secs(1));
+    let access = Access { request_timeout, ..args.live.cluster.to_access(deadline) };
+
+    let has_other_evidence =
+        !args.evidence.log.is_empty() || !args.evidence.evidence.is_empty() || args.probe.probe.is_some();
+    let has_only_cluster = !has_other_evidence && !args.subject.cluster.is_empty();
+    let is_live = args.live.cluster.is_named() || (has_only_cluster && access.is_there());
+    is_live.then_some(access)
+}
+
+fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
+    let scope = match args.probe.as_deref() {
+        _ if args.no_probe => ProbeScope::Off,
+        None => ProbeScope::Auto,
+        Some("") => ProbeScope::Storages,
+        Some(url) => ProbeScope::Url(url.to_owned()),
+    };
+
+    ProbeOptions {
+        scope,
+        credentials: args.credentials.iter().map(|value| parse_credentials(value)).collect(),
+        region: args.region.clone(),
+        ca_file: args.ca_file.clone(),
+        skips_tls_verification: args.no_verify_tls,
+        writes: args.write_probe,
+        as_target: args.as_target,
+        timeout: args.limit(),
+    }
+}
+
+/// Parses `[STORAGE=]FILE`. A path that contains `=` itself is not split.
+fn parse_credentials(value: &str) -> CredentialsFile {
+    match value.split_once('=') {
+        Some((storage, path)) if !storage.contains(['/', '.']) && !Path::new(value).exists() => {
+            CredentialsFile { storage: Some(storage.to_owned()), path: path.into() }
+        }
+        _ => CredentialsFile { storage: None, path: value.into() },
+    }
+}
+
+fn is_stdin_piped() -> bool {
+    std::fs::metadata("/dev/stdin").is_ok_and(|stdin| stdin.file_type().is_fifo() || stdin.is_file())
+}

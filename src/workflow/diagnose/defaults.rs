@@ -1,0 +1,209 @@
+//! Fills in the cluster, the failing storage and the recovery target from Git, if the user has not named them.
+//!
+//! A name is filled in only if there is exactly one candidate. Several possible targets are listed in a note.
+
+use jiff::Timestamp;
+
+use super::DiagnosisSubject;
+use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, PlaceSeen, Remedy};
+use crate::model::backup::Storage;
+use crate::model::cluster::Cluster;
+use crate::model::incident::{Action, Incident};
+use crate::model::observed::BackupState;
+use crate::model::target_entry::TargetType;
+use crate::workflow::declared_clusters::Known;
+use crate::workflow::recovery::storages_in_use;
+
+/// The results of the search for a recovery target that go into the report.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct TargetAdvice {
+    /// Replaces the usual remedy of the cause, if only volumes are available.
+    pub(super) remedy: Option<Remedy>,
+    /// A message that an open incident has already moved backups away from the failing endpoint.
+    pub(super) already_recovered: Option<String>,
+    pub(super) notes: Vec<String>,
+}
+
+pub(super) fn complete_subject(
+    subject: &mut DiagnosisSubject,
+    diagnosis: &Diagnosis,
+    observed: Option<&Observed>,
+    declared: &Known,
+) -> TargetAdvice {
+    if subject.clusters.is_empty()
+        && let [only] = declared.clusters.as_slice()
+    {
+        subject.clusters.push(declared.shown(&only.id));
+    }
+    let clusters = declared.meant(&subject.clusters);
+    if subject.storage.is_none() {
+        subject.storage = find_failing_storage(&clusters, diagnosis);
+    }
+
+    let mut advice = TargetAdvice::default();
+    let history = OutageHistory { diagnosis, observed, declared };
+    let needs_target = diagnosis.leading.cause.remedy().action() == Some(Action::Failover);
+    if needs_target
+        && subject.target.is_none()
+        && let Some(cluster) = clusters.first()
+    {
+        let s3_targets = list_s3_targets(cluster, subject, &history, &mut advice.notes);
+        subject.target = choose_target(&s3_targets, &list_volume_targets(cluster, declared), &mut advice);
+    }
+    if subject.storage.is_none()
+        && let Some(endpoint) = &diagnosis.leading.endpoint
+        && let Some(incident) = history.find_ongoing_outage(endpoint, None)
+    {
+        advice.already_recovered =
+            Some(format!("incident `{}` has already moved backups away from `{endpoint}`", incident.id));
+    }
+    advice
+}
+
+/// Returns the storage that failed: the only one in use on the endpoint of the diagnosis, or the only S3 storage in use.
+fn find_failing_storage(clusters: &[&Cluster], diagnosis: &Diagnosis) -> Option<String> {
+    let failed = diagnosis.leading.endpoint.as_deref();
+    let is_failed = |storage: &Storage| failed.map_or(storage.kind() == "s3", |failed| storage.endpoint() == failed);
+    let mut names = storages_in_use(clusters);
+    names.retain(|name| clusters.iter().filter_map(|cluster| cluster.backup.storages.get(name)).any(is_failed));
+    if names.len() == 1 { names.pop() } else { None }
+}
+
+/// Lists the usable S3 targets on other endpoints: those in `leeward.yaml`, or else the cluster's own storages.
+fn list_s3_targets<'a>(
+    cluster: &'a Cluster,
+    subject: &DiagnosisSubject,
+    history: &OutageHistory<'a>,
+    notes: &mut Vec<String>,
+) -> Vec<&'a str> {
+    let storages = &cluster.backup.storages;
+    let failing_storage = subject.storage.as_ref().and_then(|name| storages.get(name));
+    let failing_endpoint =
+        failing_storage.map(Storage::endpoint).or_else(|| history.diagnosis.leading.endpoint.clone());
+    let mut check_usable = |name: &str, endpoint: &str, bucket: Option<&str>| {
+        if failing_endpoint.as_deref() == Some(endpoint) {
+            return false;
+        }
+        let Some(incident) = history.find_ongoing_outage(endpoint, bucket) else { return true };
+        notes.push(format!(
+            "`{name}` is not proposed: incident `{}` moved backups away from it, \
+             and no successful write there is known since",
+            incident.id
+        ));
+        false
+    };
+
+    let mut names = Vec::new();
+    for (name, entry) in history.declared.targets(cluster) {
+        let bucket = entry.bucket.as_deref().and_then(|bucket| bucket.split('/').next());
+        if entry.r#type == TargetType::S3 && check_usable(name, &entry.location().unwrap_or_default(), bucket) {
+            names.push(name);
+        }
+    }
+    if !names.is_empty() {
+        return names;
+    }
+
+    for storage in storages.values().filter(|storage| storage.kind() == "s3") {
+        if !has_failed_probe(&storage.name, history.diagnosis)
+            && check_usable(&storage.name, &storage.endpoint(), storage.bucket())
+        {
+            names.push(&storage.name);
+        }
+    }
+    names
+}
+
+/// Lists the volume targets in `leeward.yaml`, or else the cluster's own volume storages.
+fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a Known) -> Vec<&'a str> {
+    let targets = declared.targets(cluster).into_iter();
+    let names: Vec<&str> =
+        targets.filter(|(_, entry)| entry.r#type == TargetType::Filesystem).map(|(name, _)| name).collect();
+    if !names.is_empty() {
+        return names;
+    }
+
+    let volumes = cluster.backup.storages.values().filter(|storage| storage.kind() == "filesystem");
+    volumes.map(|storage| storage.name.as_str()).collect()
+}
+
+/// Returns the only candidate, preferring S3 to volumes. Otherwise adds a note that asks the user to choose.
+fn choose_target(s3_targets: &[&str], volumes: &[&str], advice: &mut TargetAdvice) -> Option<String> {
+    if s3_targets.is_empty() && !volumes.is_empty() {
+        advice.remedy = Some(Remedy::Buffer);
+    }
+
+    let note = match (s3_targets, volumes) {
+        ([only], _) | ([], [only]) => return Some((*only).to_owned()),
+        ([], []) => "no other storage is known: add one to `leeward.yaml`, \
+                     or pass --endpoint URL --bucket NAME --credentials-secret NAME"
+            .to_owned(),
+        ([], _) => format!("no other S3 storage is known; backups could go to volumes: `{}`", volumes.join("`, `")),
+        _ => format!("backups could move to: `{}`", s3_targets.join("`, `")),
+    };
+    advice.notes.push(note);
+    None
+}
+
+/// The open incidents in Git, with the probes and Backups that can show that their storage works again.
+struct OutageHistory<'a> {
+    diagnosis: &'a Diagnosis,
+    observed: Option<&'a Observed>,
+    declared: &'a Known,
+}
+
+impl OutageHistory<'_> {
+    /// Returns the open incident that moved backups away from a bucket, unless a write there has succeeded since.
+    fn find_ongoing_outage(&self, endpoint: &str, bucket: Option<&str>) -> Option<&Incident> {
+        self.declared.incidents.iter().find(|incident| {
+            incident.action.is_outage()
+                && incident.from.endpoint == endpoint
+                && bucket.is_none_or(|bucket| self.may_affect_bucket(incident, bucket))
+                && !self.has_successful_write_probe(endpoint)
+                && !self.has_backup_since(endpoint, &incident.opened_at)
+        })
+    }
+
+    fn may_affect_bucket(&self, incident: &Incident, bucket: &str) -> bool {
+        let failed_buckets: Vec<&str> = self
+            .declared
+            .clusters
+            .iter()
+            .filter(|cluster| incident.cluster.names(&cluster.id))
+            .flat_map(|cluster| &cluster.backup.storages)
+            .filter(|(name, _)| incident.from.storages.contains(name))
+            .filter_map(|(_, storage)| storage.bucket())
+            .collect();
+        failed_buckets.is_empty() || failed_buckets.contains(&bucket)
+    }
+
+    fn has_successful_write_probe(&self, endpoint: &str) -> bool {
+        let is_at_endpoint = |name: &str| {
+            let mut storages = self.declared.clusters.iter().filter_map(|cluster| cluster.backup.storages.get(name));
+            storages.any(|storage| storage.endpoint() == endpoint)
+        };
+        let was_written =
+            |probed: &&PlaceSeen| probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain;
+        self.diagnosis
+            .places
+            .iter()
+            .filter(was_written)
+            .filter_map(|probed| probed.storage.as_deref())
+            .any(is_at_endpoint)
+    }
+
+    /// Returns whether a Backup succeeded at `endpoint` after an incident was opened.
+    fn has_backup_since(&self, endpoint: &str, opened: &str) -> bool {
+        let Some((observed, opened)) = self.observed.zip(opened.parse::<Timestamp>().ok()) else { return false };
+        let mut succeeded = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
+        succeeded.any(|backup| backup.meta.created > Some(opened) && observed.place(&backup.storage) == endpoint)
+    }
+}
+
+fn has_failed_probe(storage: &str, diagnosis: &Diagnosis) -> bool {
+    diagnosis
+        .places
+        .iter()
+        .filter(|probed| probed.storage.as_deref() == Some(storage))
+        .any(|probed| probed.has_errors || !matches!(probed.cause, Cause::Healthy | Cause::CannotTell))
+}

@@ -1,0 +1,144 @@
+//! Collects the evidence for a diagnosis: saved bundles, log files, the live cluster and S3 probes, in that order.
+
+use std::time::{Duration, Instant};
+
+use jiff::Timestamp;
+
+use super::bundle::{self, BundleWriter};
+use super::input::LogInput;
+use super::next_command::{URL_PLACEHOLDER, diagnose_log_file};
+use super::probe::{self, StorageSecrets};
+use super::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, live};
+use crate::diagnose::{Evidence, Log, Observed, Snapshot};
+use crate::failure::{Failure, refused, usage};
+use crate::model::name::nearest;
+use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::workflow::declared_clusters::Git;
+
+pub(super) struct CollectedEvidence {
+    pub(super) evidence: Evidence,
+    /// The Kubernetes objects, from the live cluster or from a bundle.
+    pub(super) snapshot: Option<Snapshot>,
+    /// The bundle that this run saves. It holds the logs, and the caller has to finish it.
+    pub(super) bundle: Option<BundleWriter>,
+    /// The region with which a new target was probed.
+    pub(super) target_region: Option<String>,
+    /// A note for the user, if the live cluster may belong to another site.
+    pub(super) identity_note: Option<String>,
+}
+
+/// Reads all sources of the request, and adds the names that they reveal to `subject`.
+pub(super) fn collect(
+    request: &DiagnoseRequest,
+    git: &Git<'_>,
+    subject: &mut DiagnosisSubject,
+    now: Timestamp,
+) -> anyhow::Result<CollectedEvidence> {
+    let started = Instant::now();
+    check_request(request)?;
+
+    let (mut inputs, mut snapshot) = open_bundles(request, subject)?;
+    inputs.extend(LogInput::from_user_paths(&request.logs)?);
+    let mut bundle = request.save_to.as_deref().map(BundleWriter::create).transpose()?;
+    let mut observed = snapshot.as_ref().map(Observed::read);
+    let mut logs = scan_logs(&inputs, observed.as_ref(), bundle.as_mut())?;
+
+    let mut secrets = StorageSecrets::new();
+    let mut identity_note = None;
+    if let Some(access) = &request.live {
+        let live = live::collect(request, access, subject, now, bundle.as_mut())?;
+        logs.extend(live.logs);
+        secrets = live.secrets;
+        identity_note = live.identity_note;
+        observed = Some(Observed::read(&live.snapshot));
+        snapshot = Some(live.snapshot);
+    }
+    if let Some(observed) = &observed {
+        check_storage_exists(observed, subject)?;
+    }
+
+    let probes = match (&request.probe.scope, &observed) {
+        (ProbeScope::Off, _) => Vec::new(),
+        (ProbeScope::Url(url), _) => vec![probe::probe_url(url, &request.probe, now)?],
+        (_, Some(observed)) if request.live.is_some() => {
+            let seconds_left = request.probe.timeout.saturating_sub(started.elapsed()).as_secs().max(1);
+            let options = ProbeOptions { timeout: Duration::from_secs(seconds_left), ..request.probe.clone() };
+            probe::probe_live_cluster(observed, git, &secrets, &logs, &options, subject, now)?
+        }
+        (ProbeScope::Auto, _) if request.has_files() => Vec::new(),
+        (ProbeScope::Auto | ProbeScope::Storages, _) => {
+            probe::probe_declared_cluster(git, &logs, &request.probe, subject, now)?
+        }
+    };
+    let target_region = probes.iter().find_map(LogInput::target_region);
+    logs.extend(scan_logs(&probes, None, bundle.as_mut())?);
+
+    if request.is_stdin_implied && logs.iter().all(|log| log.bytes == 0) {
+        return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
+    }
+    let evidence = Evidence { logs, observed, storage: subject.storage.clone(), places: Vec::new() };
+    Ok(CollectedEvidence { evidence, snapshot, bundle, target_region, identity_note })
+}
+
+fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
+    if request.probe.as_target && request.probe.url().is_none() {
+        let hint = Hint::flag("--probe", placeholder(URL_PLACEHOLDER));
+        return Err(usage("`--as-target` needs the URL of a storage").hint(hint));
+    }
+    if !request.has_evidence() {
+        return Err(usage("there is no evidence").hint(diagnose_log_file()));
+    }
+    Ok(())
+}
+
+/// Returns the logs and Kubernetes objects of the saved bundles.
+///
+/// # Errors
+/// Refuses two sources of objects, because they could contradict each other.
+fn open_bundles(
+    request: &DiagnoseRequest,
+    subject: &mut DiagnosisSubject,
+) -> anyhow::Result<(Vec<LogInput>, Option<Snapshot>)> {
+    let mut inputs = Vec::new();
+    let mut snapshots = Vec::new();
+    for folder in &request.bundles {
+        let (logs, snapshot) = bundle::open(folder, subject)?;
+        inputs.extend(logs);
+        snapshots.extend(snapshot);
+    }
+
+    let is_live = request.live.is_some();
+    if snapshots.len() + usize::from(is_live) > 1 {
+        let hint = if is_live { "leave out --evidence".into() } else { bundle::evidence_hint() };
+        return Err(refused("two parts of the evidence have the objects of a cluster").hint(hint).into());
+    }
+    Ok((inputs, snapshots.pop()))
+}
+
+/// Scans each log for errors, and copies it into the bundle if there is one.
+fn scan_logs(
+    inputs: &[LogInput],
+    observed: Option<&Observed>,
+    mut bundle: Option<&mut BundleWriter>,
+) -> anyhow::Result<Vec<Log>> {
+    let mut logs = Vec::new();
+    for input in inputs {
+        let file = bundle.as_mut().map(|bundle| bundle.add_log(&input.name, input.origin.as_ref())).transpose()?;
+        logs.push(input.scan(observed, file)?);
+    }
+    Ok(logs)
+}
+
+/// Refuses a storage that neither the cluster nor one of its Backups names.
+fn check_storage_exists(observed: &Observed, subject: &DiagnosisSubject) -> Result<(), Failure> {
+    let (Some(storage), Some(spec)) = (&subject.storage, &observed.block) else { return Ok(()) };
+    let has_backups = observed.backups.iter().any(|backup| backup.storage == *storage);
+    if has_backups || spec.storages.contains_key(storage) {
+        return Ok(());
+    }
+
+    let names: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
+    let message = format!("`{}` has no storage `{storage}`; it has `{}`", observed.short(), names.join("`, `"));
+    let suggestion = ArgumentValue::known_or(nearest(storage, names), "NAME");
+    Err(refused(message).hint(Hint::flag("--storage", suggestion)))
+}

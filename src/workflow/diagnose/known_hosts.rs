@@ -1,0 +1,43 @@
+//! Uses the storage endpoints in Git to keep errors about unrelated hosts from becoming the leading cause.
+
+use super::{DiagnoseRequest, DiagnosisSubject};
+use crate::diagnose::{Diagnosis, Evidence, Side, diagnose};
+use crate::model::backup::Storage;
+use crate::workflow::declared_clusters::Git;
+
+/// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages are unknown.
+pub(super) fn diagnose_with_git(
+    request: &DiagnoseRequest,
+    git: &Git<'_>,
+    subject: &DiagnosisSubject,
+    evidence: &Evidence,
+) -> Diagnosis {
+    let mut diagnosis = diagnose(evidence);
+
+    let blames_storage = std::iter::once(&diagnosis.leading)
+        .chain(&diagnosis.others)
+        .any(|suspect| suspect.cause.side() == Side::Storage);
+    let has_live_storages = evidence.observed.as_ref().is_some_and(|observed| observed.block.is_some());
+    // Saved evidence has to give the same result on a machine without the repository.
+    let uses_bundle = !request.bundles.is_empty() || request.save_to.is_some();
+    if !blames_storage || has_live_storages || uses_bundle || request.logs.is_empty() {
+        return diagnosis;
+    }
+    let Ok(declared) = git.known() else { return diagnosis };
+
+    let clusters = declared.meant(&subject.clusters);
+    let endpoints = clusters.iter().flat_map(|cluster| cluster.backup.storages.values()).map(Storage::endpoint);
+    let with_endpoints = diagnose(&Evidence { places: endpoints.collect(), ..evidence.clone() });
+    if !request.subject.clusters.is_empty() || request.has_explicit_repository() {
+        return with_endpoints;
+    }
+
+    // The working directory alone must not change the result, so a difference becomes a note.
+    if with_endpoints.leading.cause != diagnosis.leading.cause {
+        diagnosis.notes.push(format!(
+            "no cluster of the repository in this folder has a storage at `{}`. With `--cluster NAME`, lines about other hosts are ignored",
+            diagnosis.leading.endpoint.as_deref().unwrap_or("the host of these lines")
+        ));
+    }
+    diagnosis
+}

@@ -1,0 +1,65 @@
+//! Collects evidence from the live cluster: first its objects, then the logs that can explain failed backups.
+//!
+//! Nothing is modified. A failed read is recorded as a gap in the evidence, and never counts as an absent object.
+
+mod logs;
+mod objects;
+mod secrets;
+
+use jiff::Timestamp;
+
+use super::bundle::BundleWriter;
+use super::probe::StorageSecrets;
+use super::{DiagnoseRequest, DiagnosisSubject};
+use crate::diagnose::{Log, Observed, Snapshot};
+use crate::kubernetes::Access;
+use crate::workflow::live_cluster::{LiveCluster, Selector};
+
+pub(super) struct LiveEvidence {
+    pub(super) snapshot: Snapshot,
+    /// The logs, oldest first.
+    pub(super) logs: Vec<Log>,
+    /// Empty unless the request allows reading Secrets.
+    pub(super) secrets: StorageSecrets,
+    /// See [`LiveCluster::identity_note`].
+    pub(super) identity_note: Option<String>,
+}
+
+/// Reads the subject's cluster, and copies its logs into the bundle if there is one.
+pub(super) fn collect(
+    request: &DiagnoseRequest,
+    access: &Access,
+    subject: &mut DiagnosisSubject,
+    now: Timestamp,
+    bundle: Option<&mut BundleWriter>,
+) -> anyhow::Result<LiveEvidence> {
+    let selector = Selector {
+        repo: &request.repository.path,
+        base: request.repository.base.as_deref(),
+        names: &subject.clusters,
+        access: access.clone(),
+    };
+    let live = selector.connect()?;
+    if let Some(name) = live.qualified_name() {
+        subject.clusters = vec![name];
+    }
+
+    let LiveCluster { client, namespace, name, identity_note, .. } = live;
+    let empty = Snapshot { at: now, server: client.describe(), namespace, name, ..Snapshot::default() };
+    let mut snapshot = objects::read(&client, empty)?;
+    snapshot.mask();
+
+    // The objects determine which logs and Secrets are relevant.
+    let observed = Observed::read(&snapshot);
+    let (logs, gaps) = logs::read(&client, &observed, bundle)?;
+    snapshot.unseen.extend(gaps);
+    let secrets = if request.reads_secrets {
+        let (secrets, gaps) = secrets::read(&client, &observed);
+        snapshot.unseen.extend(gaps);
+        secrets
+    } else {
+        StorageSecrets::default()
+    };
+    snapshot.mask();
+    Ok(LiveEvidence { snapshot, logs, secrets, identity_note })
+}

@@ -1,0 +1,205 @@
+//! Reads the Kubernetes objects that a diagnosis needs, with `get` and `list` only.
+//!
+//! Requests are sent in two parallel rounds. The results of the first round determine the requests of the second.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+use crate::diagnose::{BACKUPS, Observed, Role, Snapshot, Unseen};
+use crate::failure::refused;
+use crate::kubernetes::{Cluster, How, Listing, Wanted};
+use crate::model::backup::Storage;
+use crate::model::live::{Absence, Reading, Reason, Trouble};
+use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
+use crate::model::observed::PodState;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::cluster_lookup;
+use crate::workflow::diagnose::next_command::diagnose_log_file;
+
+/// Matches the operator's pods, whether they come from its manifests or from its Helm chart.
+const OPERATOR_SELECTOR: &str =
+    "app.kubernetes.io/component=operator,app.kubernetes.io/name in (percona-xtradb-cluster-operator,pxc-operator)";
+
+struct ListQuery {
+    /// The name of the objects in reports.
+    description: &'static str,
+    listing: Listing,
+    /// Selects the field of the snapshot that receives the objects.
+    destination: fn(&mut Snapshot) -> &mut Vec<Value>,
+}
+
+/// Fills `snapshot` with the objects of the cluster that it names. Refuses a cluster that does not exist.
+pub(super) fn read(client: &Cluster, mut snapshot: Snapshot) -> anyhow::Result<Snapshot> {
+    let namespace = snapshot.namespace.clone();
+    let name = snapshot.name.clone();
+    let id = ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (&namespace, &name));
+    match read_round(client, &mut snapshot, Some(&id), initial_queries(&namespace, &name)) {
+        Some(Reading::Found(object)) => snapshot.cluster = Some(object),
+        Some(Reading::Absent(Absence::Kind)) => {
+            let message = format!("{} does not know {PXC_KIND}", client.describe());
+            return Err(refused(message).hint(Hint::flag("--context", placeholder("NAME"))).into());
+        }
+        Some(Reading::Absent(_)) => return Err(cluster_lookup::absent(client, &namespace, &name).into()),
+        Some(Reading::Unread(error)) => snapshot.unseen.insert(0, gap("the cluster itself", error)),
+        None => {}
+    }
+    read_dependent_objects(client, &mut snapshot);
+    Ok(snapshot)
+}
+
+/// The labels of backup Jobs and pods depend on `crVersion`, which is not known yet, so both sets are queried.
+fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
+    let list = |group, kind, selector: &str| Listing {
+        selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
+        ..Listing::within((group, "v1", kind), namespace)
+    };
+    let backup_selectors = [format!("percona.com/cluster={name}"), format!("type=xtrabackup,cluster={name}")];
+    let collector = format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}");
+    let warnings = Listing { fields: Some("type!=Normal".to_owned()), ..list("", "Event", "") };
+    let mut queries = vec![
+        ListQuery {
+            description: BACKUPS,
+            listing: list(PXC_GROUP, BACKUP_KIND, ""),
+            destination: |snapshot| &mut snapshot.backups,
+        },
+        ListQuery {
+            description: Role::Collector.pods(),
+            listing: list("", "Pod", &collector),
+            destination: |snapshot| &mut snapshot.collectors,
+        },
+        operator_query(list("", "Pod", OPERATOR_SELECTOR)),
+        ListQuery { description: "events", listing: warnings, destination: |snapshot| &mut snapshot.events },
+    ];
+    for labels in &backup_selectors {
+        let jobs = list("batch", "Job", labels);
+        let pods = list("", "Pod", labels);
+        queries.push(ListQuery {
+            description: "Jobs of backups",
+            listing: jobs,
+            destination: |snapshot| &mut snapshot.jobs,
+        });
+        queries.push(ListQuery {
+            description: Role::Backup.pods(),
+            listing: pods,
+            destination: |snapshot| &mut snapshot.pods,
+        });
+    }
+    queries
+}
+
+fn operator_query(listing: Listing) -> ListQuery {
+    ListQuery { description: Role::Operator.pods(), listing, destination: |snapshot| &mut snapshot.operators }
+}
+
+/// Gets the object `id` and runs the queries in parallel. Records the lists, or their errors, in the snapshot.
+fn read_round(
+    client: &Cluster,
+    snapshot: &mut Snapshot,
+    id: Option<&ObjectId>,
+    queries: Vec<ListQuery>,
+) -> Option<Reading> {
+    let wanted = id.map(|id| Wanted { id: id.clone(), how: How::Whole });
+    let listings: Vec<Listing> = queries.iter().map(|query| query.listing.clone()).collect();
+    let (mut readings, lists) = client.read_and_list(wanted.as_slice(), &listings);
+    for (query, list) in queries.into_iter().zip(lists) {
+        match list {
+            Ok(objects) => (query.destination)(snapshot).extend(objects),
+            Err(error) => {
+                let gap = gap(query.description, error);
+                if !snapshot.unseen.contains(&gap) {
+                    snapshot.unseen.push(gap);
+                }
+            }
+        }
+    }
+    readings.remove(id?)
+}
+
+/// Runs the second round: volume claims, the pods of in-cluster storages, an operator in another namespace, and the
+/// backup Lease. Each is read only if it can matter.
+fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
+    let observed = Observed::read(snapshot);
+    let mut queries = Vec::new();
+    if waits_for_volumes(&observed) {
+        let listing = Listing::within(("", "v1", "PersistentVolumeClaim"), &snapshot.namespace);
+        queries.push(ListQuery {
+            description: "claims of volumes",
+            listing,
+            destination: |snapshot| &mut snapshot.claims,
+        });
+    }
+    for namespace in storage_namespaces(&observed) {
+        let listing = Listing::within(("", "v1", "Pod"), &namespace);
+        queries.push(ListQuery {
+            description: "pods of the storage",
+            listing,
+            destination: |snapshot| &mut snapshot.servers,
+        });
+    }
+    // The operator may run in another namespace.
+    let is_operator_unreadable =
+        |gap: &Unseen| gap.what == Role::Operator.pods() && gap.trouble.reason != Reason::Forbidden;
+    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_unreadable) {
+        snapshot.unseen.retain(|gap| gap.what != Role::Operator.pods());
+        let selector = Some(OPERATOR_SELECTOR.to_owned());
+        queries.push(operator_query(Listing { selector, namespace: None, ..Listing::within(("", "v1", "Pod"), "") }));
+    }
+    // Backups wait for a Lease unless they may run in parallel.
+    let uses_lease = observed.block.as_ref().is_some_and(|spec| !spec.allows_parallel());
+    let lock = format!("pxc-{}-backup-lock", observed.name);
+    let lease = ObjectId::within(("coordination.k8s.io", "v1", "Lease"), (&observed.namespace, &lock));
+    match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
+        Some(Reading::Found(object)) => snapshot.lease = Some(object),
+        Some(Reading::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),
+        Some(Reading::Absent(_)) | None => {}
+    }
+    let has_waiting_container =
+        |pod: &Value| PodState::read(pod).containers.iter().any(|container| container.waiting.is_some());
+    snapshot.servers.retain(has_waiting_container);
+    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(|gap| gap.what == Role::Operator.pods()) {
+        let error = Trouble::new(Reason::Absent, "no pod in the whole cluster has its labels");
+        snapshot.unseen.push(gap(Role::Operator.pods(), error.hint(diagnose_log_file())));
+    }
+}
+
+/// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or `NAME.NAMESPACE.svc`.
+fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
+    let storages = observed.block.iter().flat_map(|spec| spec.storages.values());
+    let namespace = |storage: &Storage| {
+        let endpoint = storage.endpoint();
+        let labels: Vec<&str> = endpoint.rsplit_once(':')?.0.split('.').collect();
+        match labels.as_slice() {
+            [_] => Some(observed.namespace.clone()),
+            [_, namespace] | [_, namespace, "svc"] => Some((*namespace).to_owned()),
+            _ => None,
+        }
+    };
+    storages.filter(|storage| storage.kind() == "s3").filter_map(namespace).collect()
+}
+
+/// Returns whether a backup may wait for a volume.
+fn waits_for_volumes(observed: &Observed) -> bool {
+    let has_volumes = observed
+        .block
+        .as_ref()
+        .is_some_and(|spec| spec.storages.values().any(|storage| storage.kind() == "filesystem"));
+    has_volumes || observed.pods.iter().chain(&observed.collectors).any(|pod| !pod.unscheduled.is_empty())
+}
+
+/// Describes a part of the evidence that could not be read.
+fn gap(description: &str, error: Trouble) -> Unseen {
+    Unseen { what: description.to_owned(), trouble: error }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_list_asks_for_secrets_or_for_other_namespaces() {
+        for ListQuery { listing, .. } in initial_queries("pxc", "db") {
+            assert!(listing.kind != "Secret" && listing.namespace.as_deref() == Some("pxc"), "{listing:?}");
+        }
+    }
+}

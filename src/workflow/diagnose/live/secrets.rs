@@ -1,0 +1,67 @@
+//! Reads the Secrets with the keys and CAs of a cluster's storages, for use in probes only.
+//!
+//! Each Secret is fetched by its name, so leeward needs no permission to list Secrets.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use super::super::probe::StorageSecrets;
+use crate::diagnose::{Observed, Unseen};
+use crate::kubernetes::{Cluster, How, Wanted};
+use crate::model::backup::Storage;
+use crate::model::live::Reading;
+use crate::model::object::ObjectId;
+use crate::model::version::{Quirk, Rules, Version};
+
+/// Returns the Secrets, and an entry for each one that could not be read.
+pub(super) fn read(client: &Cluster, observed: &Observed) -> (StorageSecrets, Vec<Unseen>) {
+    let storages = observed.block.iter().flat_map(|spec| spec.storages.values());
+    let names: BTreeSet<&str> = storages.flat_map(secret_names).collect();
+    let id = |name: &str| ObjectId::within(("", "v1", "Secret"), (&observed.namespace, name));
+    let requests = names.iter().map(|name| Wanted { id: id(name), how: How::Whole });
+    let version = observed.cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
+    let mut secrets = BTreeMap::new();
+    let mut gaps = Vec::new();
+    for (id, reading) in client.read(&requests.collect::<Vec<_>>()) {
+        match reading {
+            Reading::Found(secret) => {
+                secrets.insert(id.name, Some(remove_ignored_token(secret, version)));
+            }
+            Reading::Absent(_) => {
+                secrets.insert(id.name, None);
+            }
+            Reading::Unread(error) => gaps.push(Unseen { what: format!("Secret `{}`", id.name), trouble: error }),
+        }
+    }
+    (secrets, gaps)
+}
+
+/// Removes the session token if backups do not use it. Otherwise a probe could succeed with keys that fail for backups.
+fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
+    let Ok(version) = Version::parse(cr_version) else { return secret };
+    let uses_token = Rules::new(None, Some(version)).is_ok_and(|rules| !rules.has(Quirk::IgnoresSessionToken));
+    if !uses_token && let Some(data) = secret["data"].as_object_mut() {
+        data.remove("AWS_SESSION_TOKEN");
+    }
+    secret
+}
+
+fn secret_names(storage: &Storage) -> impl Iterator<Item = &str> {
+    let ca = storage.value["s3"]["caBundle"]["name"].as_str().filter(|name| !name.is_empty());
+    storage.credentials_secret().into_iter().chain(ca)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn keeps_the_session_token_only_if_backups_use_it() {
+        let secret = || json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SESSION_TOKEN": "dA=="}});
+        assert_eq!(remove_ignored_token(secret(), "1.20.0"), secret());
+        assert_eq!(remove_ignored_token(secret(), "1.19.0"), json!({"data": {"AWS_ACCESS_KEY_ID": "YQ=="}}));
+    }
+}

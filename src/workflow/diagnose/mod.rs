@@ -1,0 +1,166 @@
+//! Finds out why backups fail, and suggests the next command.
+//!
+//! This workflow collects evidence from log files, the live cluster and S3 probes, and [`crate::diagnose`] determines
+//! the cause. Git supplies the names that the user left out. The evidence can be saved to a folder, called a bundle.
+//! A bundle has to give the same report on every machine, so Git does not contribute to that report.
+
+mod bundle;
+mod defaults;
+mod evidence;
+mod input;
+mod known_hosts;
+mod live;
+mod log_sink;
+mod next_command;
+mod probe;
+mod request;
+mod subject_checks;
+
+use jiff::Timestamp;
+
+use crate::diagnose::clock::{self, ClockFacts};
+use crate::diagnose::{Cause, Diagnosis, Evidence, Observed};
+use crate::failure::{Failure, outside};
+use crate::model::cluster::Cluster;
+use crate::report::{ClockReport, DiagnosisReport};
+use crate::suggestion::{Subcommand, SuggestedCommand};
+use crate::workflow::declared_clusters::Git;
+use defaults::TargetAdvice;
+use evidence::CollectedEvidence;
+use next_command::FollowUps;
+pub(crate) use request::{CredentialsFile, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope};
+use subject_checks::CLUSTER_PLACEHOLDER;
+
+pub(crate) struct DiagnoseOutcome {
+    pub(crate) report: DiagnosisReport,
+    /// Remarks about the request, such as a mistyped name.
+    pub(crate) notes: Vec<String>,
+    /// Set if no cause was found. That does not mean that backups work.
+    pub(crate) failure: Option<Failure>,
+}
+
+pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
+    let git = Git::of(&request.repository.path, request.repository.base.as_deref());
+    let mut subject = request.subject.clone();
+    let CollectedEvidence { evidence, snapshot, bundle, target_region, identity_note } =
+        evidence::collect(request, &git, &mut subject, now)?;
+
+    let mut notes = if request.live.is_some() {
+        Vec::from_iter(subject_checks::describe_probe_fallback(request, &git, &evidence, &subject))
+    } else {
+        subject_checks::check_names(request, &git, &mut subject)
+    };
+    notes.extend(identity_note);
+
+    let diagnosis = known_hosts::diagnose_with_git(request, &git, &subject, &evidence);
+    notes.extend(subject_checks::drop_mismatched_storage(request, &git, &diagnosis, &mut subject));
+
+    // The storage influences the diagnosis, so a bundle must not record one that was derived from the result.
+    let diagnosed_storage = subject.storage.clone();
+    fill_from_live_cluster(&mut subject, &diagnosis);
+    let advice = fill_from_git(request, &git, &mut subject, &diagnosis, evidence.observed.as_ref());
+    if let Some(bundle) = bundle {
+        bundle.finish(DiagnosisSubject { storage: diagnosed_storage, ..subject.clone() }, snapshot.as_ref())?;
+    }
+
+    let cluster = find_declared_cluster(request, &git, &subject);
+    let follow_ups = FollowUps::new(request, cluster, &subject);
+    let cluster_names: Vec<String> =
+        subject.clusters.iter().filter(|name| *name != CLUSTER_PLACEHOLDER).cloned().collect();
+
+    let mut report = DiagnosisReport::of(&diagnosis, &evidence, None);
+    report.about(&cluster_names, subject.storage.as_ref());
+    report.next = next_command::choose(&diagnosis, &subject, &follow_ups).map(Into::into);
+    report.clock = live_risk_clock(&evidence, &diagnosis);
+    if report.clock.is_empty() && request.save_to.is_none() {
+        report.clock = declared_risk_clock(request, &git, cluster, &subject, now);
+    }
+    report.adapt(advice.remedy, advice.notes);
+    if let Some(region) = target_region {
+        report.judge(region);
+    }
+    if let Some(message) = advice.already_recovered {
+        report.leave(message, request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Status)));
+    }
+
+    let is_inconclusive = diagnosis.leading.cause == Cause::CannotTell;
+    let failure = is_inconclusive.then(|| Failure { hint: report.next.clone(), ..outside(Cause::CannotTell.claim()) });
+    Ok(DiagnoseOutcome { report, notes, failure })
+}
+
+fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis) {
+    let Some(site) = &diagnosis.site else { return };
+    if subject.clusters.is_empty() {
+        subject.clusters.push(site.cluster.clone());
+    }
+    if subject.storage.is_none() {
+        subject.storage = site.storages.first().cloned();
+    }
+}
+
+/// Completes the subject from Git, if the cause calls for a recovery.
+fn fill_from_git(
+    request: &DiagnoseRequest,
+    git: &Git<'_>,
+    subject: &mut DiagnosisSubject,
+    diagnosis: &Diagnosis,
+    observed: Option<&Observed>,
+) -> TargetAdvice {
+    let needs_recovery = diagnosis.leading.cause.remedy().action().is_some();
+    if !needs_recovery || !request.bundles.is_empty() {
+        return TargetAdvice::default();
+    }
+    let Ok(declared) = git.known() else { return TargetAdvice::default() };
+
+    let mut completed = subject.clone();
+    let advice = defaults::complete_subject(&mut completed, diagnosis, observed, declared);
+    if request.save_to.is_none() {
+        *subject = completed;
+        return advice;
+    }
+
+    // A bundle records neither the advice nor a derived storage, so the run that saves it cannot use them.
+    if completed.storage == subject.storage {
+        *subject = completed;
+    }
+    TargetAdvice::default()
+}
+
+/// Returns the cluster in Git, if the subject names exactly one.
+fn find_declared_cluster<'a>(
+    request: &DiagnoseRequest,
+    git: &'a Git<'_>,
+    subject: &DiagnosisSubject,
+) -> Option<&'a Cluster> {
+    if subject.clusters.is_empty() || !request.bundles.is_empty() {
+        return None;
+    }
+    git.known().ok()?.one(&subject.clusters).ok()
+}
+
+/// Computes the time until backups or binlogs are lost, from the live cluster.
+fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockReport> {
+    let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.site) else { return Vec::new() };
+    let failed = if site.since.is_some() { site.storages.as_slice() } else { &[] };
+    observed.clock(failed).iter().map(|clock| ClockReport::of(clock, &site.cluster)).collect()
+}
+
+/// Estimates the time until backups or binlogs are lost, from the settings in Git.
+fn declared_risk_clock(
+    request: &DiagnoseRequest,
+    git: &Git<'_>,
+    cluster: Option<&Cluster>,
+    subject: &DiagnosisSubject,
+    now: Timestamp,
+) -> Vec<ClockReport> {
+    let Some(cluster) = cluster else { return Vec::new() };
+    let Ok(declared) = git.known() else { return Vec::new() };
+
+    let facts = ClockFacts {
+        failed: subject.storage.as_slice(),
+        is_paused: cluster.is_paused,
+        is_unread: request.live.is_some(),
+        ..ClockFacts::of_git(now, &cluster.backup, cluster.binlog_expiry)
+    };
+    vec![ClockReport::of(&clock::read(&facts), &declared.shown(&cluster.id))]
+}

@@ -1,0 +1,40 @@
+//! Determines which storage of a cluster fails, if the user has not named it.
+
+use std::cmp::Reverse;
+
+use crate::diagnose::{Evidence, Log, PROBE, Side, diagnose, lines_of_trouble, probed_log};
+use crate::model::backup::{Backup, Storage};
+use crate::model::probe::ProbeLog;
+
+/// Returns the storage whose endpoint the error lines mention. If several match, the bucket has to single one out.
+pub(super) fn from_logs(spec: &Backup, logs: &[Log]) -> Option<String> {
+    let lines = lines_of_trouble(logs)?;
+    let mut candidates: Vec<&Storage> = spec.storages.values().filter(|storage| storage.kind() == "s3").collect();
+    candidates.retain(|storage| lines.iter().any(|(_, endpoint)| endpoint.as_ref() == Some(&storage.endpoint())));
+
+    if candidates.len() > 1 {
+        candidates.retain(|storage| {
+            let bucket = storage.bucket().unwrap_or_default();
+            lines.iter().any(|(line, _)| line.split(['/', '"', '\'', ' ', '?']).any(|word| word == bucket))
+        });
+    }
+
+    match candidates.as_slice() {
+        [only] => Some(only.name.clone()),
+        _ => None,
+    }
+}
+
+/// Returns the storage with the most schedules among those whose probe failed. `probes` has a log for each name.
+pub(super) fn from_probes(spec: &Backup, probes: &[(&str, ProbeLog)]) -> Option<String> {
+    probes
+        .iter()
+        .filter(|(_, log)| shows_failure(log))
+        .min_by_key(|(name, _)| (Reverse(spec.schedules_on(name).count()), !spec.uses(name)))
+        .map(|(name, _)| (*name).to_owned())
+}
+
+fn shows_failure(log: &ProbeLog) -> bool {
+    let diagnosis = diagnose(&Evidence { logs: vec![probed_log(PROBE, log)], ..Evidence::default() });
+    diagnosis.leading.cause.side() != Side::None
+}

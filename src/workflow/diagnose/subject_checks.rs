@@ -1,0 +1,108 @@
+//! Checks the cluster and storage names that the user gave against Git and the evidence.
+//!
+//! A wrong name does not prevent the diagnosis of a log. It produces a note and is left out of the suggested command.
+
+use std::collections::BTreeSet;
+
+use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
+use crate::diagnose::{Diagnosis, Evidence};
+use crate::model::backup::Storage;
+use crate::workflow::declared_clusters::{Git, Known};
+
+/// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the suggested command.
+pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
+
+/// Removes the names that Git does not declare from the subject, and returns notes about them.
+pub(super) fn check_names(request: &DiagnoseRequest, git: &Git<'_>, subject: &mut DiagnosisSubject) -> Vec<String> {
+    let has_names = !request.subject.clusters.is_empty() || request.subject.storage.is_some();
+    let needs_git = has_names || request.has_explicit_repository();
+    // Saved evidence may come from another repository.
+    if !needs_git || !request.bundles.is_empty() {
+        return Vec::new();
+    }
+    match git.known() {
+        Ok(declared) if declared.clusters.is_empty() => Vec::new(),
+        Ok(declared) => drop_unknown_names(declared, subject),
+        Err(error) if request.has_explicit_repository() => {
+            let repo = request.repository.path.display().to_string();
+            vec![format!("repository `{}` was not read: {}", repo.escape_debug(), error.root_cause())]
+        }
+        // Without `--repo` or `--base`, a missing repository is fine.
+        Err(_) => Vec::new(),
+    }
+}
+
+fn drop_unknown_names(declared: &Known, subject: &mut DiagnosisSubject) -> Vec<String> {
+    let mut notes = Vec::new();
+    let cluster_names: Vec<String> = declared.clusters.iter().map(|cluster| declared.shown(&cluster.id)).collect();
+    for name in &mut subject.clusters {
+        if declared.meant(std::slice::from_ref(name)).is_empty() {
+            notes.push(format!(
+                "Git has no cluster `{}`: there are `{}`",
+                name.escape_debug(),
+                cluster_names.join("`, `")
+            ));
+            CLUSTER_PLACEHOLDER.clone_into(name);
+        }
+    }
+    let clusters = declared.meant(&subject.clusters);
+    let has_storage = |name: &String| clusters.iter().any(|cluster| cluster.backup.storages.contains_key(name));
+    if let Some(name) = subject.storage.take_if(|name| !clusters.is_empty() && !has_storage(name)) {
+        let mut storage_names: Vec<&str> =
+            clusters.iter().flat_map(|cluster| cluster.backup.storages.keys()).map(String::as_str).collect();
+        storage_names.sort_unstable();
+        storage_names.dedup();
+        notes.push(format!("Git has no storage `{}`: there are `{}`", name.escape_debug(), storage_names.join("`, `")));
+    }
+    notes
+}
+
+/// Removes the storage from the subject if the evidence is about another one, and returns a note about that.
+pub(super) fn drop_mismatched_storage(
+    request: &DiagnoseRequest,
+    git: &Git<'_>,
+    diagnosis: &Diagnosis,
+    subject: &mut DiagnosisSubject,
+) -> Option<String> {
+    let leading = &diagnosis.leading;
+    let endpoint = leading.endpoint.as_ref()?;
+    if request.live.is_some() || !request.bundles.is_empty() || request.subject.storage.is_none() {
+        return None;
+    }
+    let clusters = git.known().ok()?.meant(&subject.clusters);
+    let storages = || clusters.iter().flat_map(|cluster| cluster.backup.storages.values());
+    let failed: BTreeSet<&str> =
+        storages().filter(|storage| storage.endpoint() == *endpoint).map(|storage| storage.name.as_str()).collect();
+
+    // The lines that support one cause may mention several storages.
+    let is_cited = |storage: &Storage| {
+        let storage_endpoint = storage.endpoint();
+        let host = storage_endpoint.split(':').next().unwrap_or_default();
+        storage_endpoint == *endpoint || leading.cites.iter().any(|cite| cite.text.contains(host))
+    };
+    let is_unrelated = |name: &mut String| !storages().filter(|storage| storage.name == *name).any(is_cited);
+    let name = subject.storage.take_if(|name| !failed.is_empty() && is_unrelated(name))?;
+    let failed = failed.into_iter().collect::<Vec<_>>().join("`, `");
+    Some(format!("the evidence is about storage `{failed}`, not about `{}`", name.escape_debug()))
+}
+
+/// Returns a note on which storages were probed, if the live cluster object could not be read.
+pub(super) fn describe_probe_fallback(
+    request: &DiagnoseRequest,
+    git: &Git<'_>,
+    evidence: &Evidence,
+    subject: &DiagnosisSubject,
+) -> Option<String> {
+    let is_unread = evidence.observed.as_ref().is_some_and(|observed| observed.cluster.is_none());
+    if !is_unread || matches!(request.probe.scope, ProbeScope::Off | ProbeScope::Url(_)) {
+        return None;
+    }
+    match git.known().and_then(|declared| Ok(declared.one(&subject.clusters)?)) {
+        Ok(_) => Some("leeward probed the storages as Git has them, because the cluster could not be read".to_owned()),
+        Err(error) if request.probe.scope == ProbeScope::Storages => Some(format!(
+            "leeward probed no storage: the cluster could not be read, and neither could Git: {}",
+            error.root_cause()
+        )),
+        Err(_) => None,
+    }
+}
