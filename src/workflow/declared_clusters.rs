@@ -1,13 +1,10 @@
-//! What Git knows of clusters: their backup blocks and the targets of `leeward.yaml`, so that a probe, the risk clock and
-//! the next command need no cluster. Read at most once a run, and only where something is to be looked up.
+//! Reads the clusters, targets and open incidents that Git declares, for workflows that may have no live cluster.
 
 use std::cell::OnceCell;
 use std::path::Path;
 
 use anyhow::Context as _;
 
-use crate::builder::Choice;
-use crate::cli::BuilderArgs;
 use crate::discovery;
 use crate::failure::{Failure, usage};
 use crate::git::Repository;
@@ -15,24 +12,23 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
-use crate::model::shell::quoted;
 use crate::model::target_entry::TargetEntry;
+use crate::suggestion::Hint;
+use crate::workflow::BuildOptions;
 use crate::workflow::recovery::{config_in, one_cluster};
-use crate::workflow::roots::{builder, clusters_of};
+use crate::workflow::roots::clusters_of;
 
-/// The repository, read when it is first asked for.
+/// A repository that is read on first use, because building its clusters is slow and often unnecessary.
+// RENAME: LazyRepository
 pub(crate) struct Git<'a> {
-    /// Where it is.
     repo: &'a Path,
-    /// The revision that is read.
     base: Option<&'a str>,
-    /// What it knows.
-    known: OnceCell<Known>,
+    cache: OnceCell<Known>,
 }
 
-/// What a repository knows.
+/// The clusters, configuration and incidents at one revision.
+// RENAME: DeclaredClusters
 pub(crate) struct Known {
-    /// Its clusters.
     pub(crate) clusters: Vec<Cluster>,
     /// `leeward.yaml`.
     config: Config,
@@ -43,82 +39,83 @@ pub(crate) struct Known {
 }
 
 impl<'a> Git<'a> {
-    /// Returns the repository that flags name.
+    // RENAME: new
     pub(crate) fn of(repo: &'a Path, base: Option<&'a str>) -> Self {
-        Self { repo, base, known: OnceCell::new() }
+        Self { repo, base, cache: OnceCell::new() }
     }
 
-    /// Returns what it knows.
+    /// Returns the declared clusters. A successful result is cached.
     ///
     /// # Errors
-    /// Fails where there is no repository, or a root of its base cannot be built.
+    /// Fails if there is no repository, or if any root cannot be built.
+    // RENAME: declared
     pub(crate) fn known(&self) -> anyhow::Result<&Known> {
-        if let Some(known) = self.known.get() {
-            return Ok(known);
+        if let Some(declared) = self.cache.get() {
+            return Ok(declared);
         }
-        let mut known = Known::read(self.repo, self.base)?;
-        if !known.unread.is_empty() {
-            return Err(known.unread.swap_remove(0).1);
+        let mut declared = Known::read(self.repo, self.base)?;
+        if !declared.unread.is_empty() {
+            return Err(declared.unread.swap_remove(0).1);
         }
-        Ok(self.known.get_or_init(|| known))
+        Ok(self.cache.get_or_init(|| declared))
     }
 }
 
 impl Known {
-    /// Reads a repository, as far as it can be built.
-    ///
-    /// # Errors
-    /// Fails where there is none.
+    /// Reads a repository. Roots that cannot be built are listed in `unread`, and are not an error.
     pub(crate) fn read(repo: &Path, base: Option<&str>) -> anyhow::Result<Self> {
         let repository = Repository::open(repo)?;
         let base = repository.base(base)?;
         let tree = repository.tree(&base.commit)?;
-        let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: 60 });
-        let survey = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+        let builder = BuildOptions::default().create_builder();
+        let discovered = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+
         let mut clusters = Vec::new();
         let mut unread = Vec::new();
-        for root in &survey.roots {
+        for root in &discovered.roots {
             let read = clusters_of(&tree, root, &builder);
             match read.with_context(|| format!("failed to read the clusters of {}", base.name)) {
                 Ok(found) => clusters.extend(found),
                 Err(error) => unread.push((root.path.clone(), error)),
             }
         }
-        let incidents = survey.incidents.iter().filter_map(|file| file.read().ok()).collect();
+        let incidents = discovered.incidents.iter().filter_map(|file| file.read().ok()).collect();
         Ok(Self { clusters, config: config_in(&tree)?.unwrap_or_default(), incidents, unread })
     }
 
-    /// Returns the cluster that flags name; the only one where none is named.
-    ///
-    /// # Errors
-    /// Refuses what names none, or several.
-    pub(crate) fn one(&self, asked: &[String]) -> Result<&Cluster, Failure> {
-        match asked {
-            [] | [_] => one_cluster(&self.clusters, asked.first().map(String::as_str)),
-            [first, ..] => {
-                Err(usage("only one cluster can be probed at a time").hint(format!("--cluster {}", quoted(first))))
-            }
+    /// Returns the named cluster, or the only cluster if `names` is empty. Refuses anything but exactly one match.
+    // RENAME: select_one
+    pub(crate) fn one(&self, names: &[String]) -> Result<&Cluster, Failure> {
+        match names {
+            [] | [_] => one_cluster(&self.clusters, names.first().map(String::as_str)),
+            [first, ..] => Err(usage("only one cluster can be probed at a time").hint(Hint::flag("--cluster", first))),
         }
     }
 
-    /// Returns the clusters that flags name, as far as Git knows them; all of them where none is named.
-    pub(crate) fn meant(&self, asked: &[String]) -> Vec<&Cluster> {
-        let is_meant = |cluster: &&Cluster| asked.is_empty() || asked.iter().any(|text| cluster.id.is_named(text));
-        self.clusters.iter().filter(is_meant).collect()
+    /// Returns the clusters that match any of `names`, or all clusters if `names` is empty.
+    // RENAME: select
+    pub(crate) fn meant(&self, names: &[String]) -> Vec<&Cluster> {
+        let is_selected = |cluster: &&Cluster| names.is_empty() || names.iter().any(|name| cluster.id.is_named(name));
+        self.clusters.iter().filter(is_selected).collect()
     }
 
-    /// Returns how a cluster is called: short while that is unique.
+    /// Returns `NAMESPACE/NAME`, with the root in front if that is ambiguous.
+    // RENAME: display_name
     pub(crate) fn shown(&self, id: &ClusterId) -> String {
         let is_unique = self.clusters.iter().filter(|other| other.id.short() == id.short()).count() == 1;
         if is_unique { id.short() } else { id.to_string() }
     }
 
-    /// Returns the targets of a cluster: its own of `leeward.yaml` first, then those of all.
+    /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it does not override.
     pub(crate) fn targets(&self, cluster: &Cluster) -> Vec<(&str, &TargetEntry)> {
-        let own = self.config.cluster(&cluster.id).into_iter().flat_map(|entry| &entry.targets);
-        let own: Vec<(&str, &TargetEntry)> = own.map(|(name, entry)| (name.as_str(), entry)).collect();
-        let is_new = |name: &str| !own.iter().any(|(known, _)| *known == name);
-        let all = self.config.targets.iter().map(|(name, entry)| (name.as_str(), entry));
-        own.iter().copied().chain(all.filter(|(name, _)| is_new(name))).collect()
+        let cluster_targets = self.config.cluster(&cluster.id).into_iter().flat_map(|entry| &entry.targets);
+
+        let mut targets: Vec<(&str, &TargetEntry)> = Vec::new();
+        for (name, entry) in cluster_targets.chain(&self.config.targets) {
+            if !targets.iter().any(|(listed, _)| listed == name) {
+                targets.push((name, entry));
+            }
+        }
+        targets
     }
 }

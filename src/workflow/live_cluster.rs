@@ -1,27 +1,28 @@
-//! Connects `diagnose` and `backups` to the one cluster that `--cluster` selects. Both also work outside a repository.
+//! Connects `diagnose` and `backups` to the one live cluster that the user selects.
+//!
+//! Both also work outside a repository. Inside one, Git supplies the kubeconfig context and distinguishes clusters that
+//! have the same name on different sites.
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::Duration;
 
-use crate::builder::Choice;
-use crate::cli::BuilderArgs;
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::kubernetes::{Access, Cluster as KubeClient};
 use crate::model::cluster::ClusterId;
 use crate::model::name::nearest_cluster;
-use crate::model::shell::quoted;
-use crate::workflow::cluster_lookup as subject;
+use crate::suggestion::{ArgumentValue, Hint};
+use crate::workflow::cluster_lookup::{self, NamespacedName};
 use crate::workflow::recovery::{config_in, load_fleet};
-use crate::workflow::roots::builder;
-use crate::workflow::sites;
+use crate::workflow::{BuildOptions, sites};
 
-/// The flags that select a cluster.
+// RENAME: ClusterSelector
 pub(crate) struct Selector<'a> {
     pub(crate) repo: &'a Path,
     pub(crate) base: Option<&'a str>,
-    /// The values of `--cluster`.
+    /// The values of `--cluster`, as `[ROOT:][NAMESPACE/]NAME`.
     pub(crate) names: &'a [String],
     pub(crate) access: Access,
 }
@@ -52,23 +53,24 @@ impl Selector<'_> {
     /// # Errors
     /// Refuses an ambiguous selection, and an API server that is known to run a different cluster.
     pub(crate) fn connect(&self) -> anyhow::Result<LiveCluster> {
-        let names_root = self.names.iter().any(|name| name.contains(':'));
+        let has_root_prefix = self.names.iter().any(|name| name.contains(':'));
         let fleet = match self.load_fleet() {
             Ok(fleet) => fleet,
-            Err(error) if names_root && Repository::is_around(self.repo) => return Err(error),
+            Err(error) if has_root_prefix && Repository::is_around(self.repo) => return Err(error),
             // Without a root, the flags select a live object and make no claim about Git.
             Err(_) => Fleet::default(),
         };
 
         let is_selected = |id: &&ClusterId| self.names.iter().all(|name| id.is_named(name));
         let mut candidates: Vec<&ClusterId> = fleet.clusters().filter(is_selected).collect();
-        if names_root && candidates.is_empty() && fleet.config().has_contexts() {
+        if has_root_prefix && candidates.is_empty() && fleet.config().has_contexts() {
             return Err(self.unknown_cluster(&fleet).into());
         }
 
         let client = KubeClient::connect(&self.choose_access(&fleet, &candidates)?)?;
-        let (namespace, name) = subject::find(&client, self.names)?;
+        let NamespacedName { namespace, name } = cluster_lookup::find(&client, self.names)?;
 
+        // Determine which cluster in Git the live object is.
         candidates.retain(|id| id.name == name && id.may_be_in(&namespace));
         candidates.retain(|id| fleet.check_context(id, client.context()).is_ok());
         let mut identity_note = None;
@@ -76,7 +78,7 @@ impl Selector<'_> {
             && let Some(live) = sites::find_live(&client, &namespace, &name)
         {
             let check = |id: &ClusterId| sites::check_identity(&fleet, id, &client, &live);
-            if !names_root {
+            if !has_root_prefix {
                 candidates.retain(|id| check(id).is_ok());
             } else if let Err(mismatch) = check(candidates[0]) {
                 let failure = mismatch.to_failure(candidates[0], &client.describe());
@@ -94,7 +96,8 @@ impl Selector<'_> {
     fn load_fleet(&self) -> anyhow::Result<Fleet> {
         let repository = Repository::open(self.repo)?;
         let tree = repository.tree(&repository.base(self.base)?.commit)?;
-        let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: self.access.deadline.as_secs().max(1) });
+        let timeout = self.access.deadline.max(Duration::from_secs(1));
+        let builder = BuildOptions { timeout, ..BuildOptions::default() }.create_builder();
 
         load_fleet(&tree, &builder, config_in(&tree)?.unwrap_or_default())
     }
@@ -104,24 +107,25 @@ impl Selector<'_> {
         let name = &self.names[0];
         let known: Vec<String> = fleet.clusters().map(ToString::to_string).collect();
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
-        let nearest = nearest_cluster(name, &known).unwrap_or("NAMESPACE/NAME");
+        let suggestion = ArgumentValue::known_or(nearest_cluster(name, &known), "NAMESPACE/NAME");
 
         refused(format!("the base builds no cluster `{}`", name.escape_debug()))
-            .hint(format!("--cluster {}", quoted(nearest)))
+            .hint(Hint::flag("--cluster", suggestion))
     }
 
+    /// Chooses the API server: the requested context if a candidate may run there, or else the configured one.
     fn choose_access(&self, fleet: &Fleet, candidates: &[&ClusterId]) -> Result<Access, Failure> {
         let Some(first) = candidates.first() else { return Ok(self.access.clone()) };
 
         if let Some(context) = &self.access.context {
-            let fits = |id: &&ClusterId| fleet.check_context(id, Some(context)).is_ok();
-            if self.names.is_empty() || candidates.iter().any(fits) {
+            let allows_context = |id: &&ClusterId| fleet.check_context(id, Some(context)).is_ok();
+            if self.names.is_empty() || candidates.iter().any(allows_context) {
                 return Ok(self.access.clone());
             }
         } else if candidates.iter().map(|id| fleet.config().context(id)).collect::<BTreeSet<_>>().len() > 1 {
             let names: Vec<String> = candidates.iter().map(ToString::to_string).collect();
-            let fact = format!("clusters in several contexts match: `{}`", names.join("`, `"));
-            return Err(refused(fact).hint(format!("--cluster {}", quoted(&names[0]))));
+            let message = format!("clusters in several contexts match: `{}`", names.join("`, `"));
+            return Err(refused(message).hint(Hint::flag("--cluster", &names[0])));
         }
 
         sites::access_for_single(fleet, first, &self.access)

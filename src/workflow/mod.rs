@@ -1,6 +1,7 @@
 //! The work behind the commands. A workflow takes a request, reads Git, Kubernetes and S3 through the adapters, lets
 //! `leeward_core` decide, and returns a report. Workflows know no command-line types and can call each other.
 
+pub(crate) mod backups;
 pub(crate) mod build;
 pub(crate) mod cluster_lookup;
 pub(crate) mod comments;
@@ -11,6 +12,7 @@ pub mod errors;
 pub(crate) mod files;
 pub(crate) mod forges;
 pub(crate) mod incidents;
+pub(crate) mod keys;
 pub(crate) mod live_cluster;
 mod options;
 pub mod plan;

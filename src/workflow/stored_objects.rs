@@ -1,6 +1,8 @@
-//! What lies in a storage of a cluster: listed with the keys that this run was given, of a file, the Secret, or the
-//! environment. Must never send a key to another storage than its own, nor show one.
+//! Lists the S3 objects in a cluster's storage, to check that a backup exists and to measure its size.
+//!
+//! The keys come from a file, the storage's own Secret or the environment, in that order.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -11,88 +13,106 @@ use crate::model::backup::Storage;
 use crate::model::live::{Reading, Reason, Trouble};
 use crate::model::object::ObjectId;
 use crate::s3::{Keys, Place, Stored, Trust, Unasked, list};
+use crate::suggestion::Hint;
 use crate::verify::Count;
-use crate::workflow::files::of_secret as secret_bytes;
+use crate::workflow::files;
 
-/// How long one list of objects may take.
-const LISTING: Duration = Duration::from_mins(1);
+const LIST_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// Who lists, and with what.
+// RENAME: ObjectLister
 pub(crate) struct Lister<'a> {
+    // RENAME: client
     pub(crate) cluster: &'a Cluster,
     /// The namespace of the Secrets.
     pub(crate) namespace: &'a str,
     /// Whether Secrets may be read.
     pub(crate) reads_secrets: bool,
-    /// The keys that a flag names.
+    /// The keys from `--credentials`.
+    // RENAME: file_keys
     pub(crate) keys: Option<&'a Keys>,
-    /// The keys of the environment, which may be those of another storage: the last to be tried.
+    /// The keys from the environment. They come last, because they may belong to another storage.
+    // RENAME: environment_keys
     pub(crate) environment: Option<&'a Keys>,
-    /// The certificates that a flag names.
+    /// The certificates from `--ca-file`.
+    // RENAME: ca_pem
     pub(crate) pem: Option<&'a Vec<u8>>,
-    /// The flag that lets Secrets be read.
-    pub(crate) hint: &'static str,
+    /// The flag that allows reading Secrets. It is suggested if there are no keys.
+    pub(crate) hint: Hint,
     pub(crate) now: Timestamp,
 }
 
 impl Lister<'_> {
     /// Lists the objects of a storage whose keys start with a path.
     pub(crate) fn list(&self, storage: &Storage, path: &str) -> Result<Vec<Stored>, Trouble> {
-        let mut place = Place::of(storage).map_err(|unasked| match unasked {
+        let mut location = Place::of(storage).map_err(|error| match error {
             Unasked::Kind(kind) => {
                 Trouble::new(Reason::NotModelled, format!("leeward does not read storages of type `{kind}`"))
             }
-            Unasked::Setting(why) => Trouble::new(Reason::Rejected, why),
+            Unasked::Setting(reason) => Trouble::new(Reason::Rejected, reason),
         })?;
-        let secrets = self.secrets(storage);
-        let read = |name: &str| secrets.iter().find(|(known, _)| known == name).map(|(_, read)| read);
-        let of_secret = |name: &str| read(name).and_then(|read| read.as_ref().ok());
-        if let Trust::Unread { secret, key } = &place.trust {
-            let of_cluster = of_secret(secret).and_then(|secret| secret_bytes(secret, key));
-            place.trust = self.pem.cloned().or(of_cluster).map_or(place.trust.clone(), Trust::Bundle);
-        }
-        let name = storage.credentials_secret().unwrap_or_default();
-        let keys = match (self.keys, read(name), self.environment) {
-            (Some(keys), ..) | (None, None, Some(keys)) => keys.clone(),
-            (None, Some(Ok(secret)), _) => Keys::of_secret(secret, format!("Secret `{name}`"))
-                .map_err(|why| Trouble::new(Reason::Rejected, format!("Secret `{name}`: {why}")))?,
-            (None, Some(Err(trouble)), _) => return Err(trouble.clone()),
-            (None, None, None) => {
-                return Err(Trouble::new(Reason::NotAsked, "no key of the storage was given").hint(self.hint));
+        let secrets = self.read_secrets(storage);
+        if let Trust::Unread { secret, key } = &location.trust {
+            let ca_secret = secrets.get(secret).and_then(|result| result.as_ref().ok());
+            if let Some(pem) = self.pem.cloned().or_else(|| files::of_secret(ca_secret?, key)) {
+                location.trust = Trust::Bundle(pem);
             }
+        }
+
+        let name = storage.credentials_secret().unwrap_or_default();
+        let keys = if let Some(keys) = self.keys {
+            keys.clone()
+        } else if let Some(secret) = secrets.get(name) {
+            Keys::of_secret(secret.as_ref().map_err(Clone::clone)?, format!("Secret `{name}`"))
+                .map_err(|reason| Trouble::new(Reason::Rejected, format!("Secret `{name}`: {reason}")))?
+        } else if let Some(keys) = self.environment {
+            keys.clone()
+        } else {
+            return Err(Trouble::new(Reason::NotAsked, "no key of the storage was given").hint(&self.hint));
         };
-        list(&place, &keys, path, (LISTING, self.now))
+        list(&location, &keys, path, (LIST_TIMEOUT, self.now))
     }
 
-    /// Returns the Secrets of a storage, where they may be read, or why they were not.
-    fn secrets(&self, storage: &Storage) -> Vec<(String, Result<Value, Trouble>)> {
+    /// Reads the Secrets with the keys and the CA of a storage, if that is allowed. Returns them by name.
+    fn read_secrets(&self, storage: &Storage) -> BTreeMap<String, Result<Value, Trouble>> {
+        let mut secrets = BTreeMap::new();
         if !self.reads_secrets {
-            return Vec::new();
+            return secrets;
         }
-        let bundle = storage.value["s3"]["caBundle"]["name"].as_str();
-        let names = storage.credentials_secret().into_iter().chain(bundle).filter(|name| !name.is_empty());
-        let read = |name: &str| {
+
+        let ca_secret = storage.value["s3"]["caBundle"]["name"].as_str();
+        for name in storage.credentials_secret().into_iter().chain(ca_secret).filter(|name| !name.is_empty()) {
             let id = ObjectId::within(("", "v1", "Secret"), (self.namespace, name));
-            let wanted = Wanted { id: id.clone(), how: How::Whole };
-            let read = match self.cluster.read(&[wanted]).remove(&id)? {
-                Reading::Found(value) => Ok(value),
-                Reading::Absent(_) => Err(Trouble::new(Reason::Absent, format!("Secret `{name}` does not exist"))),
-                Reading::Unread(trouble) => Err(trouble),
+            let request = Wanted { id: id.clone(), how: How::Whole };
+            let result = match self.cluster.read(&[request]).remove(&id) {
+                Some(Reading::Found(secret)) => Ok(secret),
+                Some(Reading::Absent(_)) => {
+                    Err(Trouble::new(Reason::Absent, format!("Secret `{name}` does not exist")))
+                }
+                Some(Reading::Unread(error)) => Err(error),
+                None => continue,
             };
-            Some((name.to_owned(), read))
-        };
-        names.filter_map(read).collect()
+            secrets.insert(name.to_owned(), result);
+        }
+        secrets
     }
 }
 
-/// Counts the objects of a backup: its parts below `…-full/` and `…-full.sst_info/`, its `…-full.md5`.
+/// Counts the objects of the backup at `path`: the parts in `PATH/` and `PATH.sst_info/`, and the file `PATH.md5`.
+// RENAME: count_backup_objects
 pub(crate) fn count(objects: &[Stored], path: &str) -> Count {
-    let below = [format!("{path}/"), format!("{path}.sst_info/")];
-    let parts = objects.iter().filter(|object| below.iter().any(|start| object.key.starts_with(start)));
-    let (parts, bytes) = parts.fold((0, 0), |(parts, bytes): (u64, u64), object| (parts + 1, bytes + object.size));
-    let md5 = format!("{path}.md5");
-    let md5 = objects.iter().find(|object| object.key == md5).map(|object| object.size);
-    Count { parts, bytes, md5 }
+    let part_folders = [format!("{path}/"), format!("{path}.sst_info/")];
+    let md5_key = format!("{path}.md5");
+
+    let mut total = Count { parts: 0, bytes: 0, md5: None };
+    for object in objects {
+        if object.key == md5_key {
+            total.md5 = Some(object.size);
+        } else if part_folders.iter().any(|folder| object.key.starts_with(folder)) {
+            total.parts += 1;
+            total.bytes += object.size;
+        }
+    }
+    total
 }
 
 #[cfg(test)]
@@ -100,7 +120,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn counts_what_is_of_the_backup_and_nothing_beside_it() {
+    fn counts_only_the_objects_of_the_backup() {
         let stored = |(key, size): (&str, u64)| Stored { key: key.to_owned(), size };
         let objects = [
             ("p/c1-x-full.md5", 30_000),

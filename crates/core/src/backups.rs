@@ -1,49 +1,54 @@
-//! The Backups of a cluster that are still there: what keeps each, and until when. Whoever leaves a storage asks here what it
-//! still holds. Must call a day that hangs on runs to come an estimate.
+//! Predicts how long each Backup of a cluster is retained, by the operator's rules.
+//!
+//! A storage and its Secrets are needed as long as a Backup refers to them. Deletion times are estimates, because they
+//! assume that all future backups succeed.
 
 use jiff::Timestamp;
 
 use crate::failure::Failure;
-use crate::model::backup::Backup;
+use crate::model::backup::{Backup, Storage};
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
 use crate::model::version::{Quirk, Rules, Version};
 
-/// The most runs to come that are counted for an estimate.
-const MOST: usize = 10_000;
+/// There is no estimate for a deletion that is more scheduled runs away than this.
+const MAX_ESTIMATED_RUNS: usize = 10_000;
 
-/// A Backup that is still there.
+/// An existing Backup, with the prediction of its deletion.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: RetainedBackup
 pub struct HeldBackup {
     pub backup: BackupObject,
-    /// What keeps it.
+    // RENAME: reason
     pub kept: Kept,
-    /// After how many more good backups of its schedule retention deletes it; 0: at once.
+    /// The number of successful runs of its schedule until retention deletes it. 0 means that it is due now.
     pub runs_left: Option<u64>,
-    /// When that is, by the cron and if every run succeeds: an estimate.
+    /// The time of that deletion, if every run succeeds.
+    // RENAME: estimated_deletion
     pub about: Option<Timestamp>,
-    /// Whether its data stays when the object goes.
+    /// Whether its data stays in the storage when the object is deleted.
     pub leaves_data: bool,
-    /// The Secrets that restoring and deleting it read. A Backup of another cluster of the namespace can name the same.
+    /// The Secrets that are needed to restore or delete it. Other clusters in the namespace can use them too.
     pub secrets: Vec<String>,
 }
 
-/// What keeps a Backup (docs/operator.md 2, 5, 12.21).
+/// The reason why a Backup still exists (docs/operator.md 2, 5, 12.21).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: RetentionReason
 pub enum Kept {
-    /// The retention of its schedule deletes it in time.
+    /// The retention limit of its schedule will delete it eventually.
     Retention,
     /// It is not done yet, and must not be deleted until it is (docs/operator.md 12.9).
     Unfinished,
-    /// It is being deleted; where its storage does not answer, it stays for ever.
+    /// It is being deleted, which never finishes while its storage is down.
     Deleting,
-    /// No schedule made it: somebody has to delete it, as all that follow.
+    /// It does not belong to a schedule.
     OnDemand,
     /// It failed: retention counts and deletes only those that succeeded.
     Failed,
     /// The cluster no longer has its schedule.
     ScheduleGone,
-    /// Its schedule keeps all.
+    /// Its schedule has no retention limit.
     NoLimit,
     /// It has the labels of crVersion 1.15 or older, which the retention of newer operators does not select.
     LegacyLabels,
@@ -55,60 +60,83 @@ words! { Kept:
 }
 
 impl Kept {
-    /// Returns whether it stays until somebody deletes it.
+    // RENAME: needs_manual_deletion
     pub fn is_for_somebody(self) -> bool {
         matches!(self, Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit | Self::LegacyLabels)
     }
 }
 
 impl HeldBackup {
-    /// Returns whether a restore can use it, as long as its storage is there.
+    /// Returns whether a restore can use it, provided that its storage is available.
     pub fn is_restorable(&self) -> bool {
         self.backup.state == BackupState::Succeeded && self.backup.meta.deleted.is_none()
     }
 }
 
-/// Returns the Backups of a cluster that are still there, the oldest first. As long as one is left, its storage and its
-/// Secrets are needed: to restore it, or to delete it. Without `operator`, its version is taken from `crVersion`.
+/// Returns the Backups of a cluster, oldest first. If the `operator` version is unknown, `crVersion` is used instead.
 ///
 /// # Errors
-/// Refuses a backup block that the operator refuses too.
+/// Refuses a `spec.backup` that the operator rejects too.
+// RENAME: list_retained
 pub fn held(
     cluster: &ClusterState,
     backups: &[BackupObject],
     operator: Option<Version>,
     now: Timestamp,
 ) -> Result<Vec<HeldBackup>, Failure> {
-    let block = cluster.backup()?;
+    let spec = cluster.backup()?;
     let cr_version = Version::parse(&cluster.cr_version).ok();
     // With unknown versions, never promise that a backup stays.
     let rules = operator.or(cr_version).and_then(|_| Rules::new(operator, cr_version).ok());
     let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
 
-    let is_own =
+    let belongs_to_cluster =
         |backup: &&BackupObject| backup.cluster == cluster.meta.name && backup.meta.namespace == cluster.meta.namespace;
-    let mut own: Vec<&BackupObject> = backups.iter().filter(is_own).collect();
-    own.sort_by_key(|backup| (backup.meta.created, &backup.meta.name));
-    let held = |backup: &&BackupObject| {
-        let (kept, runs_left) = kept(backup, &block, &own, prunes_legacy);
-        let of = block.schedules.iter().find(|schedule| Some(&schedule.name) == backup.schedule.as_ref());
-        let cron = of.filter(|_| !cluster.is_paused).and_then(|schedule| Cron::parse(&schedule.cron));
-        HeldBackup {
-            about: runs_left.and_then(|runs| about(runs, cron.as_ref(), now)),
+    let mut cluster_backups: Vec<&BackupObject> = backups.iter().filter(belongs_to_cluster).collect();
+    cluster_backups.sort_by_key(|backup| (backup.meta.created, &backup.meta.name));
+
+    let mut retained = Vec::new();
+    for &backup in &cluster_backups {
+        let (reason, runs_left) = classify(backup, &spec, &cluster_backups, prunes_legacy);
+        let schedule = spec.schedules.iter().find(|schedule| Some(&schedule.name) == backup.schedule.as_ref());
+        let cron = if cluster.is_paused { None } else { schedule.and_then(|schedule| Cron::parse(&schedule.cron)) };
+        retained.push(HeldBackup {
+            about: runs_left.and_then(|runs| time_after_runs(runs, cron.as_ref(), now)),
             leaves_data: backup.data_finalizer(rules.as_ref()).is_none(),
-            secrets: secrets(backup, &block),
-            backup: (*backup).clone(),
-            kept,
+            secrets: required_secrets(backup, &spec),
+            backup: backup.clone(),
+            kept: reason,
             runs_left,
-        }
-    };
-    Ok(own.iter().map(held).collect())
+        });
+    }
+    Ok(retained)
 }
 
-/// Returns what keeps a Backup, and after how many more good ones of its schedule it goes; `own` are all of the cluster, the
-/// oldest first. The operator counts those that it is deleting too, which are the oldest.
-fn kept(backup: &BackupObject, block: &Backup, own: &[&BackupObject], prunes_legacy: bool) -> (Kept, Option<u64>) {
-    let is_good = |other: &&&BackupObject| other.schedule == backup.schedule && other.state == BackupState::Succeeded;
+/// Returns the storage of a Backup with the settings in its status. The cluster's entry may have changed since.
+pub fn recorded_storage(backup: &BackupObject, spec: &Backup) -> Storage {
+    let mut storage = match spec.storages.get(&backup.storage) {
+        Some(storage) => storage.clone(),
+        None => Storage { name: backup.storage.clone(), value: serde_json::json!({}) },
+    };
+    if !backup.s3.is_null() {
+        storage.value["type"] = "s3".into();
+        storage.value["s3"] = backup.s3.clone();
+    }
+    if let Some(verifies_tls) = backup.verifies_tls {
+        storage.value["verifyTLS"] = verifies_tls.into();
+    }
+    storage
+}
+
+/// Returns why a Backup is retained, and the number of successful runs until it is deleted.
+///
+/// `cluster_backups` is sorted oldest first. The operator also counts the Backups that it is deleting, which are the oldest.
+fn classify(
+    backup: &BackupObject,
+    spec: &Backup,
+    cluster_backups: &[&BackupObject],
+    prunes_legacy: bool,
+) -> (Kept, Option<u64>) {
     if backup.meta.deleted.is_some() {
         return (Kept::Deleting, None);
     }
@@ -119,28 +147,34 @@ fn kept(backup: &BackupObject, block: &Backup, own: &[&BackupObject], prunes_leg
         return (Kept::Unfinished, None);
     }
     let Some(name) = &backup.schedule else { return (Kept::OnDemand, None) };
-    let Some(schedule) = block.schedule(name) else { return (Kept::ScheduleGone, None) };
+    let Some(schedule) = spec.schedule(name) else { return (Kept::ScheduleGone, None) };
     let (Some(count), _) = schedule.keeps() else { return (Kept::NoLimit, None) };
     let is_selected = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
     if !is_selected(backup) {
         return (Kept::LegacyLabels, None);
     }
-    let good = own.iter().filter(is_good).filter(|other| is_selected(other));
-    let newer = good.skip_while(|other| other.meta.name != backup.meta.name).skip(1).count();
+    let newer = cluster_backups
+        .iter()
+        .filter(|other| {
+            other.schedule == backup.schedule && other.state == BackupState::Succeeded && is_selected(other)
+        })
+        .skip_while(|other| other.meta.name != backup.meta.name)
+        .skip(1)
+        .count();
     (Kept::Retention, Some(count.saturating_sub(newer as u64)))
 }
 
-/// Returns when a schedule has run so many times more.
-fn about(runs: u64, cron: Option<&Cron>, now: Timestamp) -> Option<Timestamp> {
+/// Returns the time at which a schedule will have run `runs` more times.
+fn time_after_runs(runs: u64, cron: Option<&Cron>, now: Timestamp) -> Option<Timestamp> {
     match usize::try_from(runs).ok()? {
         0 => Some(now),
-        runs => cron?.runs_after(now).take(MOST).nth(runs - 1),
+        runs => cron?.runs_after(now).take(MAX_ESTIMATED_RUNS).nth(runs - 1),
     }
 }
 
-/// Returns the Secrets of a Backup: those that it wrote down, else those of its storage, which it takes once it starts.
-fn secrets(backup: &BackupObject, block: &Backup) -> Vec<String> {
-    let storage = block.storages.get(&backup.storage).map(|storage| &storage.value["s3"]);
+/// Returns the Secrets in a Backup's status, or those of its storage if it has not started yet.
+fn required_secrets(backup: &BackupObject, spec: &Backup) -> Vec<String> {
+    let storage = spec.storages.get(&backup.storage).map(|storage| &storage.value["s3"]);
     let s3 = if backup.s3.is_null() { storage.unwrap_or(&backup.s3) } else { &backup.s3 };
     let names = [&s3["credentialsSecret"], &s3["caBundle"]["name"]].into_iter().filter_map(|name| name.as_str());
     names.filter(|name| !name.is_empty()).map(str::to_owned).collect()
@@ -152,7 +186,7 @@ mod tests {
 
     use super::*;
 
-    /// Returns a cluster whose schedule `daily` keeps two.
+    /// Returns a cluster whose schedule `daily` keeps two backups.
     fn cluster() -> Value {
         json!({
             "metadata": {"namespace": "pxc", "name": "c1"},
@@ -166,7 +200,7 @@ mod tests {
         })
     }
 
-    /// Returns a Backup that succeeded, of a day of November.
+    /// Returns a successful Backup that was created on the given day of November.
     fn backup(name: &str, day: u8, schedule: Option<&str>) -> Value {
         let mut labels = json!({});
         if let Some(schedule) = schedule {
@@ -181,7 +215,7 @@ mod tests {
         })
     }
 
-    fn of(cluster: &Value, backups: &[Value]) -> Vec<HeldBackup> {
+    fn retained_in(cluster: &Value, backups: &[Value]) -> Vec<HeldBackup> {
         let backups = BackupObject::read_all(backups, "1.20.0");
         held(&ClusterState::read(cluster), &backups, None, "2026-11-22T10:00:00Z".parse().unwrap()).unwrap()
     }
@@ -202,57 +236,57 @@ mod tests {
         for (version, kept, leaves_data) in cases {
             let mut cluster = cluster();
             cluster["spec"]["crVersion"] = json!(version);
-            let found = of(&cluster, std::slice::from_ref(&legacy)).remove(0);
+            let retained = retained_in(&cluster, std::slice::from_ref(&legacy)).remove(0);
 
-            assert_eq!((found.kept, found.leaves_data), (kept, leaves_data), "{version}");
-            assert_eq!(found.about.is_some(), kept == Kept::Retention, "{version}");
+            assert_eq!((retained.kept, retained.leaves_data), (kept, leaves_data), "{version}");
+            assert_eq!(retained.about.is_some(), kept == Kept::Retention, "{version}");
         }
     }
 
     #[test]
-    fn retention_deletes_the_oldest_first_after_as_many_good_runs_as_are_missing() {
+    fn retention_deletes_the_oldest_successful_backup_first() {
         let mut deleting = backup("d0", 17, Some("daily"));
         deleting["metadata"]["deletionTimestamp"] = json!("2026-11-20T03:00:00Z");
         let mut failed = backup("d2", 19, Some("daily"));
         failed["status"]["state"] = json!("Failed");
         let backups = [backup("d3", 20, Some("daily")), backup("d1", 18, Some("daily")), failed, deleting];
-        let found = of(&cluster(), &backups);
-        let said = found.iter().map(|held| {
-            (held.backup.meta.name.as_str(), held.kept, held.runs_left, held.about.map(|at| at.to_string()))
+        let retained = retained_in(&cluster(), &backups);
+        let actual = retained.iter().map(|entry| {
+            (entry.backup.meta.name.as_str(), entry.kept, entry.runs_left, entry.about.map(|time| time.to_string()))
         });
         let day = |day: &str| Some(format!("2026-11-{day}T03:00:00Z"));
-        let want = [
+        let expected = [
             ("d0", Kept::Deleting, None, None),
             ("d1", Kept::Retention, Some(1), day("23")),
             ("d2", Kept::Failed, None, None),
             ("d3", Kept::Retention, Some(2), day("24")),
         ];
-        assert_eq!(said.collect::<Vec<_>>(), want);
-        assert_eq!(found.iter().filter(|held| held.is_restorable()).count(), 2);
+        assert_eq!(actual.collect::<Vec<_>>(), expected);
+        assert_eq!(retained.iter().filter(|entry| entry.is_restorable()).count(), 2);
     }
 
     #[test]
-    fn one_beyond_the_count_goes_at_once_and_a_paused_cluster_makes_no_estimate() {
+    fn a_surplus_backup_is_due_now_and_a_paused_cluster_has_no_estimate() {
         let backups = [18, 19, 20].map(|day| backup(&format!("d{day}"), day, Some("daily")));
-        let found = of(&cluster(), &backups);
-        assert_eq!(found.iter().map(|held| held.runs_left).collect::<Vec<_>>(), [Some(0), Some(1), Some(2)]);
-        assert_eq!(found[0].about.map(|at| at.to_string()).as_deref(), Some("2026-11-22T10:00:00Z"));
+        let retained = retained_in(&cluster(), &backups);
+        assert_eq!(retained.iter().map(|entry| entry.runs_left).collect::<Vec<_>>(), [Some(0), Some(1), Some(2)]);
+        assert_eq!(retained[0].about.map(|time| time.to_string()).as_deref(), Some("2026-11-22T10:00:00Z"));
         let mut paused = cluster();
         paused["spec"]["pause"] = json!(true);
-        assert_eq!(of(&paused, &backups)[1].about, None);
+        assert_eq!(retained_in(&paused, &backups)[1].about, None);
     }
 
     #[test]
-    fn nothing_prunes_what_no_schedule_counts() {
+    fn backups_outside_a_retention_limit_are_never_pruned() {
         let mut running = backup("running", 21, Some("daily"));
         running["status"] = json!({"state": "Running"});
         let backups =
             [backup("mine", 18, None), backup("renamed", 19, Some("weekly")), backup("all", 20, Some("all")), running];
-        let found = of(&cluster(), &backups);
-        let kept: Vec<Kept> = found.iter().map(|held| held.kept).collect();
+        let retained = retained_in(&cluster(), &backups);
+        let kept: Vec<Kept> = retained.iter().map(|entry| entry.kept).collect();
         assert_eq!(kept, [Kept::OnDemand, Kept::ScheduleGone, Kept::NoLimit, Kept::Unfinished]);
         assert!(kept[..3].iter().all(|kept| kept.is_for_somebody()) && !kept[3].is_for_somebody());
-        assert!(found.iter().all(|held| held.runs_left.is_none() && held.about.is_none()));
+        assert!(retained.iter().all(|entry| entry.runs_left.is_none() && entry.about.is_none()));
     }
 
     #[test]
@@ -262,11 +296,11 @@ mod tests {
         starting["metadata"]["finalizers"] = json!([]);
         let mut others = backup("other", 21, None);
         others["spec"]["pxcCluster"] = json!("c2");
-        let found = of(&cluster(), &[backup("old", 20, None), starting, others]);
+        let retained = retained_in(&cluster(), &[backup("old", 20, None), starting, others]);
         assert_eq!(
-            found.iter().map(|held| held.secrets.clone()).collect::<Vec<_>>(),
+            retained.iter().map(|entry| entry.secrets.clone()).collect::<Vec<_>>(),
             [vec!["old-keys", "ca"], vec!["a-keys"]]
         );
-        assert_eq!(found.iter().map(|held| held.leaves_data).collect::<Vec<_>>(), [false, true]);
+        assert_eq!(retained.iter().map(|entry| entry.leaves_data).collect::<Vec<_>>(), [false, true]);
     }
 }

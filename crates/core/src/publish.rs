@@ -1,5 +1,8 @@
-//! The commands that store a new key in a Secret. They read the key file, so that no key is an argument. If the destination
-//! is not certain, a delivery has a note and no command.
+//! Generates the shell commands that store a new S3 key in a Secret, for the tool that manages that Secret: SOPS, Sealed
+//! Secrets, External Secrets or plain `kubectl`. The result for one Secret is called a delivery.
+//!
+//! The commands read the key from its file, so it never appears in arguments. If the destination is uncertain, a delivery
+//! has only a note. `Err(String)` carries that note throughout this module.
 
 mod external;
 mod sealed;
@@ -10,42 +13,48 @@ use serde::Serialize;
 
 use crate::discovery::{Sealing, SecretForm, SecretLookup, SecretSource};
 use crate::model::path::RepoPath;
-use crate::model::shell::{operand, quoted};
+use crate::model::shell::operand;
+use crate::suggestion::quoted;
 
 /// The fields of a Secret that the operator reads (docs/operator.md 8).
+// RENAME: KEY_FIELDS
 pub const FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
-const PLAIN_TEXT: &str =
+const PLAIN_TEXT_ADVICE: &str =
     "everybody who reads the repository knows its keys: encrypt it with SOPS before you write new ones";
 const UNKNOWN_CONTEXT: &str = "the cluster's context is not known: set its `context` in leeward.yaml";
 
-/// How a team keeps a Secret.
+/// The way in which a Secret is managed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
+// RENAME: SecretManagement
 pub enum KeptBy {
-    /// In the cluster alone.
+    /// It exists only in the cluster.
     Cluster,
     /// Encrypted in Git.
     Sops,
     /// Encrypted in Git for one cluster.
     SealedSecrets,
-    /// Elsewhere: an operator fetches it.
+    /// External Secrets Operator fetches it from a secret store.
     ExternalSecrets,
-    /// In Git as everybody can read it.
+    /// Unencrypted in Git.
     PlainText,
-    /// By an operator that is not known here.
+    /// An operator that leeward does not support creates it.
     Other,
-    /// By a `secretGenerator` whose input leeward cannot edit.
+    /// A `secretGenerator` creates it from input that leeward cannot edit.
     Generator,
     /// Git does not show which file defines it.
     Unknown,
 }
 
-words!(KeptBy: Cluster "not in Git", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets", PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown");
+words! { KeptBy:
+    Cluster "not in Git", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets",
+    PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown"
+}
 
-/// How a Secret gets new keys.
+/// The instructions for storing the new key in one Secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Delivery {
     /// Its namespace, if known.
@@ -57,16 +66,17 @@ pub struct Delivery {
     /// The kubeconfig context of that cluster, if known.
     pub context: Option<String>,
     pub kept_by: KeptBy,
-    /// The file in Git that it comes from, or will.
+    /// The file in Git that defines the Secret, or that the commands create.
     pub file: Option<String>,
-    /// What a person types, in the top folder of the repository.
+    /// Shell commands to run in the top folder of the repository.
     pub commands: Vec<String>,
-    /// What no command can do.
+    /// A manual step, or the reason why there are no commands.
     pub note: Option<String>,
 }
 
 impl Delivery {
-    /// Returns which Secret it is, who keeps it, and where.
+    /// Describes the Secret, its source and the note in one line.
+    // RENAME: summary
     pub fn shown(&self) -> String {
         let namespace = self.namespace.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
         let site = match &self.context {
@@ -98,29 +108,32 @@ pub enum KubeContext<'a> {
 }
 
 /// A Secret that needs the new key.
+// RENAME: DeliveryRequest
 pub struct Request<'a> {
     pub root: &'a RepoPath,
     pub namespace: Option<&'a str>,
     pub secret: &'a str,
     /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs escaping.
+    // RENAME: key_file
     pub keys: &'a str,
     pub has_token: bool,
     pub context: KubeContext<'a>,
     pub kubeconfig: Option<&'a str>,
     pub sealing: &'a Sealing,
     /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
+    // RENAME: model_source
     pub like: Option<&'a SecretSource>,
     /// Returns whether the repository has a file.
     pub exists: &'a dyn Fn(&RepoPath) -> bool,
 }
 
 /// Commands, with a remark about them.
-struct Steps {
+struct DeliverySteps {
     commands: Vec<String>,
     note: Option<String>,
 }
 
-impl Steps {
+impl DeliverySteps {
     fn single(command: String) -> Self {
         Self { commands: vec![command], note: None }
     }
@@ -133,16 +146,17 @@ impl Steps {
 
 impl Request<'_> {
     /// Returns how the Secret gets the key.
+    // RENAME: plan_delivery
     pub fn delivery(&self, lookup: &SecretLookup) -> Delivery {
         match lookup {
             SecretLookup::Found(source) => self.update_source(source),
             SecretLookup::Absent => {
-                self.create_file().unwrap_or_else(|| self.describe(KeptBy::Cluster, None, self.apply()))
+                self.create_file().unwrap_or_else(|| self.to_delivery(KeptBy::Cluster, None, self.apply_to_cluster()))
             }
             SecretLookup::Ambiguous(paths) => {
                 let paths: Vec<String> = paths.iter().take(5).map(|path| format!("`{path}`")).collect();
                 let reason = format!("Git does not show where this site's key is stored; look at {}", paths.join(", "));
-                self.describe(KeptBy::Unknown, None, Err(reason))
+                self.to_delivery(KeptBy::Unknown, None, Err(reason))
             }
         }
     }
@@ -162,7 +176,9 @@ impl Request<'_> {
                 (KeptBy::Sops, steps)
             }
             SecretForm::EnvFile { is_encrypted: true } => (KeptBy::Sops, Ok(sops::update_env_file(self, source))),
-            SecretForm::Manifest { .. } | SecretForm::EnvFile { .. } => (KeptBy::PlainText, Err(PLAIN_TEXT.to_owned())),
+            SecretForm::Manifest { .. } | SecretForm::EnvFile { .. } => {
+                (KeptBy::PlainText, Err(PLAIN_TEXT_ADVICE.to_owned()))
+            }
             SecretForm::Generator => {
                 let advice = "put the key into the generator's input, encrypted, and keep the name of the Secret";
                 (KeptBy::Generator, Err(advice.to_owned()))
@@ -173,16 +189,16 @@ impl Request<'_> {
                 Err(format!("`{}` `{}` says where its keys are kept: write them there", id.kind, id.name)),
             ),
         };
-        self.describe(kept_by, Some(&source.file), steps)
+        self.to_delivery(kept_by, Some(&source.file), steps)
     }
 
     /// Returns how to add an encrypted file for the Secret, if the cluster has one for another Secret.
     fn create_file(&self) -> Option<Delivery> {
-        let like = self.like?;
-        let SecretForm::Manifest { written, .. } = &like.form else { return None };
+        let model = self.like?;
+        let SecretForm::Manifest { written, .. } = &model.form else { return None };
 
         // A folder outside the root may be a base of other sites too.
-        let folder = if like.file.is_in(self.root) { like.file.parent() } else { self.root.clone() };
+        let folder = if model.file.is_in(self.root) { model.file.parent() } else { self.root.clone() };
         let file = folder.join(&format!("{}.yaml", self.secret)).ok()?;
 
         let (kept_by, steps) = match written.id.kind.as_str() {
@@ -191,21 +207,25 @@ impl Request<'_> {
             _ => return None,
         };
         if (self.exists)(&file) {
-            return Some(self.describe(kept_by, None, Err(format!("`{file}` exists: add the Secret in another file"))));
+            return Some(self.to_delivery(
+                kept_by,
+                None,
+                Err(format!("`{file}` exists: add the Secret in another file")),
+            ));
         }
 
         let steps = steps.map(|steps| steps.with_note("add the file to the `resources` of its kustomization"));
-        Some(self.describe(kept_by, Some(&file), steps))
+        Some(self.to_delivery(kept_by, Some(&file), steps))
     }
 
-    fn apply(&self) -> Result<Steps, String> {
+    fn apply_to_cluster(&self) -> Result<DeliverySteps, String> {
         let flags = self.connection_flags()?;
         let manifest = self.print_manifest(self.secret, Some(self.require_namespace()?), &flags)?;
-        Ok(Steps::single(format!("{manifest} | kubectl{flags} apply --server-side --force-conflicts -f -")))
+        Ok(DeliverySteps::single(format!("{manifest} | kubectl{flags} apply --server-side --force-conflicts -f -")))
     }
 
-    fn describe(&self, kept_by: KeptBy, file: Option<&RepoPath>, steps: Result<Steps, String>) -> Delivery {
-        let steps = steps.unwrap_or_else(|reason| Steps { commands: Vec::new(), note: Some(reason) });
+    fn to_delivery(&self, kept_by: KeptBy, file: Option<&RepoPath>, steps: Result<DeliverySteps, String>) -> Delivery {
+        let steps = steps.unwrap_or_else(|reason| DeliverySteps { commands: Vec::new(), note: Some(reason) });
         Delivery {
             namespace: self.namespace.map(str::to_owned),
             secret: self.secret.to_owned(),
@@ -261,9 +281,10 @@ impl Request<'_> {
 }
 
 /// Identifies where a source stores the secret key. Secrets with the same identifier always get the same key.
+// RENAME: source_id
 pub fn storage_id(source: &SecretSource) -> String {
     match &source.form {
-        SecretForm::External(store) => external::storage_id(&source.object, store.as_ref().ok()),
+        SecretForm::External(store) => external::store_entry_id(&source.object, store.as_ref().ok()),
         SecretForm::Manifest { written, .. } => format!("{} {}", source.file, written.id),
         SecretForm::EnvFile { .. } => source.file.to_string(),
         SecretForm::Generator | SecretForm::Other => format!("{} {}", source.file, source.object.id.name),

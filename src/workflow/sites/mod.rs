@@ -1,4 +1,7 @@
-//! Finds the API server that runs a cluster of the repository. [`Fleet`] has the rules; this module does the reads.
+//! Finds the site, that is, the Kubernetes API server, that runs a cluster of the repository.
+//!
+//! Several sites can have a cluster with the same namespace and name. [`Fleet`] has the rules that tell them apart, and
+//! this module reads the objects that the rules need.
 
 mod observe;
 
@@ -40,7 +43,7 @@ pub fn check_identity(fleet: &Fleet, id: &ClusterId, client: &KubeClient, live: 
 
 /// Reads a cluster object. Returns `None` if it is absent or unreadable, which the caller's own reads then report.
 pub fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
-    let wanted = observe::wanted_cluster(namespace, name);
+    let wanted = observe::cluster_request(namespace, name);
     let (_, reading) = client.read(&[wanted]).pop_first()?;
     reading.found().map(ClusterState::read)
 }

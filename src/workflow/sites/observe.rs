@@ -10,6 +10,7 @@ use crate::model::cluster::ClusterId;
 use crate::model::live::{Reading, Trouble};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
+use crate::suggestion::{Hint, placeholder};
 
 /// The result of [`observe`].
 #[derive(Default)]
@@ -72,12 +73,14 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyh
         let must_be_valid = is_selected || (flags.is_named() && flags.context.is_none());
         match KubeClient::connect(&Access { context, ..flags.clone() }) {
             Ok(client) => {
-                observations.servers.extend((!ids.is_empty() || is_selected).then(|| client.describe()));
-                observations.clusters.extend(Site { fleet, client, is_selected }.read(&ids));
+                if !ids.is_empty() || is_selected {
+                    observations.servers.push(client.describe());
+                }
+                observations.clusters.extend(SiteReader { fleet, client, is_selected }.read(&ids));
             }
             Err(error) if must_be_valid => return Err(error),
             Err(error) => {
-                let failure = refused(format!("{error:#}")).hint("--kubeconfig FILE");
+                let failure = refused(format!("{error:#}")).hint(Hint::flag("--kubeconfig", placeholder("FILE")));
                 let unknown = ids.into_iter().map(|id| (id.clone(), Observation::unknown(failure.clone())));
                 observations.clusters.extend(unknown);
             }
@@ -87,36 +90,36 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyh
     Ok(observations)
 }
 
-pub(super) fn wanted_cluster(namespace: &str, name: &str) -> Wanted {
+pub(super) fn cluster_request(namespace: &str, name: &str) -> Wanted {
     Wanted { id: ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (namespace, name)), how: How::Whole }
 }
 
-/// One API server.
-struct Site<'a> {
+/// Reads clusters from one API server.
+struct SiteReader<'a> {
     fleet: &'a Fleet,
     client: KubeClient,
     /// Whether the flags select this server.
     is_selected: bool,
 }
 
-impl Site<'_> {
+impl SiteReader<'_> {
     fn read(&self, ids: &[&ClusterId]) -> Vec<(ClusterId, Observation)> {
         let names: BTreeSet<(&str, &str)> =
             ids.iter().filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str()))).collect();
         let namespaces: BTreeSet<&str> = names.iter().map(|(namespace, _)| *namespace).collect();
-        let wanted: Vec<Wanted> = names.iter().map(|(namespace, name)| wanted_cluster(namespace, name)).collect();
+        let requests: Vec<Wanted> = names.iter().map(|(namespace, name)| cluster_request(namespace, name)).collect();
         let listings: Vec<Listing> =
             namespaces.iter().map(|namespace| Listing::within((PXC_GROUP, "v1", BACKUP_KIND), namespace)).collect();
 
-        let (readings, lists) = self.client.read_and_list(&wanted, &listings);
+        let (readings, lists) = self.client.read_and_list(&requests, &listings);
         let lists: BTreeMap<&str, Listed> = namespaces.into_iter().zip(lists).collect();
 
         let observe_one = |id: &ClusterId| {
             let Some(namespace) = id.namespace.as_deref() else {
-                let fact = format!("Git does not say which namespace `{}` is in", id.name);
-                return Observation::unknown(refused(fact).hint("`metadata.namespace` in Git"));
+                let message = format!("Git does not say which namespace `{}` is in", id.name);
+                return Observation::unknown(refused(message).hint("`metadata.namespace` in Git"));
             };
-            self.interpret(id, &readings[&wanted_cluster(namespace, &id.name).id], &lists[namespace])
+            self.interpret(id, &readings[&cluster_request(namespace, &id.name).id], &lists[namespace])
         };
         ids.iter().map(|&id| (id.clone(), observe_one(id))).collect()
     }
@@ -140,12 +143,13 @@ impl Site<'_> {
         }
 
         let backups = match (&state, listed) {
+            // Without an identified cluster object, the Backups could belong to another cluster with the same name.
             (Err(reason), _) if self.fleet.has_name_clash(id) => Err(reason.clone()),
             (_, Err(error)) => Err(self.request_failed(error)),
             (_, Ok(objects)) => {
                 let version = state.as_ref().map(|live| live.cr_version.as_str()).unwrap_or_default();
-                let all = BackupObject::read_all(objects, version);
-                Ok(all.into_iter().filter(|backup| backup.cluster == id.name).collect())
+                let in_namespace = BackupObject::read_all(objects, version);
+                Ok(in_namespace.into_iter().filter(|backup| backup.cluster == id.name).collect())
             }
         };
 

@@ -10,6 +10,7 @@ use crate::model::backup::Storage;
 use crate::model::live::{Reason, Trouble};
 use crate::model::observed::BackupObject;
 use crate::s3::{Keys, Stored};
+use crate::suggestion::Hint;
 use crate::verify::{Destination, Objects, binlog_key_prefix};
 use crate::workflow::files;
 use crate::workflow::stored_objects::{Lister, count};
@@ -78,7 +79,7 @@ impl BucketAccess {
             keys: self.file_keys.as_ref(),
             environment: self.environment_keys.as_ref(),
             pem: self.ca_pem.as_ref(),
-            hint: "--secrets values",
+            hint: Hint::flag("--secrets", "values"),
             now,
         };
         lister.list(storage, prefix)

@@ -1,20 +1,22 @@
-//! Commands for an `ExternalSecret`: which entries of its store hold the key, and how the operator fetches them again.
+//! Generates the commands that update the key behind an `ExternalSecret`.
+//!
+//! They write each field to the store entry from which External Secrets Operator reads it, and then trigger a refresh.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
 use super::store::{self, RemoteRef};
-use super::{Request, SECRET_KEY, SESSION_TOKEN, Steps, quote_name};
+use super::{DeliverySteps, Request, SECRET_KEY, SESSION_TOKEN, quote_name};
 use crate::model::object::Object;
-use crate::model::shell::quoted;
+use crate::suggestion::quoted;
 
 /// Returns commands for all fields of the key or for none: half a key locks the cluster out.
 pub(super) fn update(
     request: &Request<'_>,
     external: &Object,
     store: &Result<Object, String>,
-) -> Result<Steps, String> {
+) -> Result<DeliverySteps, String> {
     let store_name = external.text("/spec/secretStoreRef/name").unwrap_or_default();
     let references = resolve_fields(request, &external.value["spec"])
         .map_err(|reason| format!("{reason}: write the key to store `{store_name}` yourself"))?;
@@ -26,7 +28,7 @@ pub(super) fn update(
     };
     let provider = &store.as_ref().map_err(|reason| advise(reason))?.value["spec"]["provider"];
 
-    let mut steps = Steps { commands: Vec::new(), note: store::account_note(provider) };
+    let mut steps = DeliverySteps { commands: Vec::new(), note: store::account_note(provider) };
     for (field, reference) in fields() {
         let write = store::write_command(provider, reference).map_err(|reason| advise(&reason))?;
         steps.commands.push(format!("{} | {write}", request.print_value(field)));
@@ -40,7 +42,7 @@ pub(super) fn update(
 }
 
 /// Identifies the entry that holds the secret key. Without a certain address, equal references count as one entry.
-pub(super) fn storage_id(external: &Object, store: Option<&Object>) -> String {
+pub(super) fn store_entry_id(external: &Object, store: Option<&Object>) -> String {
     let spec = &external.value["spec"];
     let provider = store.map_or(&spec["secretStoreRef"]["name"], |store| &store.value["spec"]["provider"]);
 
@@ -127,6 +129,7 @@ fn refresh_command(request: &Request<'_>, external: &Object) -> Result<String, S
 
 /// Returns the setting that keeps the operator from updating the Secret.
 fn find_refresh_blocker(spec: &Value) -> Option<&'static str> {
+    // An interval with a `$` variable may have any value.
     let is_zero = |interval: &Value| !interval.to_string().contains(|c| matches!(c, '1'..='9' | '$'));
 
     match spec["refreshPolicy"].as_str() {

@@ -1,10 +1,12 @@
-//! Commands for Sealed Secrets. `kubeseal` accepts any site's certificate, so a command never relies on the current context.
+//! Generates the `kubeseal` commands that store a key in a `SealedSecret`.
+//!
+//! Sealing for the wrong site gives no error, so the commands never rely on the current kubeconfig context.
 
-use super::{FIELDS, KubeContext, Request, SESSION_TOKEN, Steps, UNKNOWN_CONTEXT, quote_path};
+use super::{DeliverySteps, FIELDS, KubeContext, Request, SESSION_TOKEN, UNKNOWN_CONTEXT, quote_path};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::model::shell::quoted;
+use crate::suggestion::quoted;
 
 /// Seals the key into an existing `SealedSecret`. `written` is that object as its file holds it.
 pub(super) fn update(
@@ -12,7 +14,7 @@ pub(super) fn update(
     source: &SecretSource,
     written: &Object,
     is_shared: bool,
-) -> Result<Steps, String> {
+) -> Result<DeliverySteps, String> {
     let deployed = &source.object;
     let spec = &deployed.value["spec"];
     if !request.has_token && spec["encryptedData"].get(SESSION_TOKEN).is_some() {
@@ -38,18 +40,19 @@ pub(super) fn update(
     seal(request, &deployed.id.name, &format!("{scope_flag} --merge-into {}", quote_path(&source.file)))
 }
 
-pub(super) fn create(request: &Request<'_>, file: &RepoPath) -> Result<Steps, String> {
+pub(super) fn create(request: &Request<'_>, file: &RepoPath) -> Result<DeliverySteps, String> {
     seal(request, request.secret, &format!(" --sealed-secret-file {}", quote_path(file)))
 }
 
-fn seal(request: &Request<'_>, name: &str, output_flags: &str) -> Result<Steps, String> {
+fn seal(request: &Request<'_>, name: &str, output_flags: &str) -> Result<DeliverySteps, String> {
     let has_context = matches!(request.context, KubeContext::Named(_));
     let connection = if has_context { request.connection_flags()? } else { String::new() };
     let manifest = request.print_manifest(name, Some(request.require_namespace()?), &connection)?;
-    let command =
-        |flags: &str| Steps::single(format!("{manifest} | kubeseal{connection} --format yaml{flags}{output_flags}"));
+    let command = |flags: &str| {
+        DeliverySteps::single(format!("{manifest} | kubeseal{connection} --format yaml{flags}{output_flags}"))
+    };
 
-    // The controller knows better than a certificate in the top folder, which says nothing about its site.
+    // A certificate in the repository's top folder may belong to any site, so prefer asking the site's controller.
     let certificate = request.sealing.certificate.as_ref().filter(|file| !has_context || file.as_str().contains('/'));
     match (certificate, &request.sealing.controller) {
         (Some(file), _) => Ok(command(&format!(" --cert {}", quote_path(file)))),

@@ -1,14 +1,15 @@
-//! Commands for files that SOPS encrypts. Recipients and rules come from the file's own metadata, since `.sops.yaml` may be
-//! missing or say something else.
+//! Generates the `sops` commands that store a key in an encrypted file.
+//!
+//! Recipients and rules come from the file's own metadata, because `.sops.yaml` may be missing or differ.
 
 use regex::Regex;
 use serde_json::Value;
 
-use super::{FIELDS, Request, SECRET_KEY, Steps, quote_path};
+use super::{DeliverySteps, FIELDS, Request, SECRET_KEY, quote_path};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::model::shell::quoted;
+use crate::suggestion::quoted;
 
 /// The sections of a Secret with values. The first one overrides the second.
 const SECTIONS: [&str; 2] = ["stringData", "data"];
@@ -28,44 +29,45 @@ pub(super) fn update_manifest(
     file: &RepoPath,
     secret: &Object,
     is_merged: bool,
-) -> Result<Steps, String> {
+) -> Result<DeliverySteps, String> {
     if !is_merged
         && holds_only_key(&secret.value)
         && let Some(encrypt) = encrypt_command(file, secret)
     {
         let manifest = request.print_manifest(&secret.id.name, secret.id.namespace.as_deref(), "")?;
-        return Ok(Steps::single(format!("{manifest} | {encrypt}")));
+        return Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")));
     }
 
     Ok(set_values(request, file, secret, manifest_format(file)))
 }
 
-pub(super) fn update_env_file(request: &Request<'_>, source: &SecretSource) -> Steps {
-    set_values(request, &source.file, &source.object, Format::Dotenv)
+pub(super) fn update_env_file(request: &Request<'_>, source: &SecretSource) -> DeliverySteps {
+    set_values(request, &source.file, &source.object, SopsFormat::Dotenv)
 }
 
-/// Writes a new file with the recipients and rules of the Secret `like`.
-pub(super) fn create(request: &Request<'_>, file: &RepoPath, like: &Object) -> Result<Steps, String> {
-    let encrypt = encrypt_command(file, like)
-        .ok_or_else(|| format!("create the file, and encrypt it like the Secret `{}`", like.id.name))?;
+/// Writes a new file with the recipients and rules of the Secret `model`.
+pub(super) fn create(request: &Request<'_>, file: &RepoPath, model: &Object) -> Result<DeliverySteps, String> {
+    let encrypt = encrypt_command(file, model)
+        .ok_or_else(|| format!("create the file, and encrypt it like the Secret `{}`", model.id.name))?;
     let manifest = request.print_manifest(request.secret, request.namespace, "")?;
-    Ok(Steps::single(format!("{manifest} | {encrypt}")))
+    Ok(DeliverySteps::single(format!("{manifest} | {encrypt}")))
 }
 
 /// Opens the file in an editor.
-pub(super) fn edit(file: &RepoPath, reason: &str) -> Steps {
-    Steps::single(format!("sops edit {}", quote_path(file))).with_note(&format!("{reason}: enter the key yourself"))
+pub(super) fn edit(file: &RepoPath, reason: &str) -> DeliverySteps {
+    DeliverySteps::single(format!("sops edit {}", quote_path(file)))
+        .with_note(&format!("{reason}: enter the key yourself"))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Format {
+enum SopsFormat {
     Yaml,
     Json,
     Dotenv,
 }
 
-impl Format {
-    fn word(self) -> &'static str {
+impl SopsFormat {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Yaml => "yaml",
             Self::Json => "json",
@@ -74,12 +76,13 @@ impl Format {
     }
 }
 
-fn manifest_format(file: &RepoPath) -> Format {
-    if file.name().rsplit('.').next() == Some("json") { Format::Json } else { Format::Yaml }
+fn manifest_format(file: &RepoPath) -> SopsFormat {
+    if file.name().rsplit('.').next() == Some("json") { SopsFormat::Json } else { SopsFormat::Yaml }
 }
 
-fn set_values(request: &Request<'_>, file: &RepoPath, secret: &Object, format: Format) -> Steps {
-    let set = format!("sops set --input-type {0} --output-type {0} --value-stdin {1}", format.word(), quote_path(file));
+fn set_values(request: &Request<'_>, file: &RepoPath, secret: &Object, format: SopsFormat) -> DeliverySteps {
+    let set =
+        format!("sops set --input-type {0} --output-type {0} --value-stdin {1}", format.as_str(), quote_path(file));
 
     let mut commands = Vec::new();
     for field in FIELDS {
@@ -93,7 +96,7 @@ fn set_values(request: &Request<'_>, file: &RepoPath, secret: &Object, format: F
         };
 
         let (parent, encode) = match section {
-            _ if format == Format::Dotenv => ("", ""),
+            _ if format == SopsFormat::Dotenv => ("", ""),
             "data" => (r#"["data"]"#, r" | base64 | tr -d '\n'"),
             _ => (r#"["stringData"]"#, ""),
         };
@@ -101,7 +104,7 @@ fn set_values(request: &Request<'_>, file: &RepoPath, secret: &Object, format: F
         commands.push(format!(r#"{value}{encode} | sed 's/.*/"&"/' | {set} '{parent}["{field}"]'"#));
     }
 
-    Steps { commands, note: None }.with_note("needs sops 3.11 and a key that decrypts the file")
+    DeliverySteps { commands, note: None }.with_note("needs sops 3.11 and a key that decrypts the file")
 }
 
 /// Returns the command that encrypts the output of `kubectl create secret` like `secret`, if flags can express that.
@@ -132,7 +135,7 @@ fn encrypt_command(file: &RepoPath, secret: &Object) -> Option<String> {
             "sops --config /dev/null encrypt {} --encrypted-regex {} --input-type yaml --output-type {} --output {} /dev/stdin",
             recipients.join(" "),
             quoted(rule),
-            manifest_format(file).word(),
+            manifest_format(file).as_str(),
             quote_path(file),
         )
     })

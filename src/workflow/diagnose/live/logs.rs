@@ -55,7 +55,7 @@ pub(super) fn read(
     let mut streams = Vec::new();
     for origin in &origins {
         let name = origin.name();
-        let file = bundle.as_mut().map(|bundle| bundle.log(&name, Some(origin))).transpose()?;
+        let file = bundle.as_mut().map(|bundle| bundle.add_log(&name, Some(origin))).transpose()?;
         let sink = LogSink::new(&name, observed.about(origin), file);
         let line_filter = (origin.role == Role::Operator).then(|| OperatorLines::of(observed));
         streams.push(LogStream { sink, line_filter, partial_line: Vec::new(), received_bytes: 0 });

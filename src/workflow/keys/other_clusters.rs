@@ -9,24 +9,24 @@ use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
 use crate::workflow::roots::clusters_of;
 
-pub(super) struct Outsider {
+pub(super) struct OtherCluster {
     pub(super) description: String,
     /// The backup settings, if they can be read.
     pub(super) backup: Option<Backup>,
     /// Whether an input that leeward cannot read, such as Helm values in a Secret, may change `backup`.
     pub(super) has_unread_input: bool,
-    pub(super) scope: Scope,
+    pub(super) reach: SecretReach,
 }
 
-/// The selectable clusters with which an outsider may share a Secret.
-pub(super) enum Scope {
-    /// Those of this root, which it is an installation of. `--revoke` can find it through them.
+/// The selectable clusters with which an [`OtherCluster`] may share a Secret.
+pub(super) enum SecretReach {
+    /// The clusters of the root of which it is a further installation. `--revoke` can find it through them.
     Root(RepoPath),
-    /// Those of this namespace, or all if it is unknown.
+    /// The clusters in this namespace, or all clusters if the namespace is unknown.
     Namespace(Option<String>),
 }
 
-impl Scope {
+impl SecretReach {
     pub(super) fn includes(&self, cluster: &Cluster) -> bool {
         match self {
             Self::Root(root) => cluster.id.root == *root,
@@ -35,41 +35,41 @@ impl Scope {
     }
 }
 
-pub(super) fn find_outsiders(files: &dyn Files, inventory: &Inventory, builder: &Builder) -> Vec<Outsider> {
-    let mut outsiders = Vec::new();
-    let mut add_root = |root: &Root, scope: fn(&Cluster) -> Scope| match clusters_of(files, root, builder) {
-        Ok(clusters) => outsiders.extend(clusters.into_iter().map(|cluster| Outsider {
+pub(super) fn find_other_clusters(files: &dyn Files, inventory: &Inventory, builder: &Builder) -> Vec<OtherCluster> {
+    let mut other_clusters = Vec::new();
+    let mut add_root = |root: &Root, reach: fn(&Cluster) -> SecretReach| match clusters_of(files, root, builder) {
+        Ok(clusters) => other_clusters.extend(clusters.into_iter().map(|cluster| OtherCluster {
             description: format!("`{}`", cluster.id),
-            scope: scope(&cluster),
+            reach: reach(&cluster),
             backup: Some(cluster.backup),
             has_unread_input: false,
         })),
-        Err(_) => outsiders.push(Outsider {
+        Err(_) => other_clusters.push(OtherCluster {
             description: format!("the cluster in `{}`", root.path),
-            scope: Scope::Namespace(None),
+            reach: SecretReach::Namespace(None),
             backup: None,
             has_unread_input: true,
         }),
     };
 
     for root in &inventory.unowned {
-        add_root(root, |cluster| Scope::Namespace(cluster.id.namespace.clone()));
+        add_root(root, |cluster| SecretReach::Namespace(cluster.id.namespace.clone()));
     }
     for root in &inventory.survey.roots {
         for owner in &root.other_owners {
             let installed = Root { owner: Some(owner.clone()), other_owners: Vec::new(), ..root.clone() };
-            add_root(&installed, |cluster| Scope::Root(cluster.id.root.clone()));
+            add_root(&installed, |cluster| SecretReach::Root(cluster.id.root.clone()));
         }
     }
 
     for cluster in &inventory.unmanaged {
         let namespace = cluster.name.as_deref().and_then(|name| Some(name.split_once('/')?.0.to_owned()));
-        outsiders.push(Outsider {
+        other_clusters.push(OtherCluster {
             description: cluster.to_string(),
             backup: cluster.backup.clone(),
             has_unread_input: !cluster.unread.is_empty(),
-            scope: Scope::Namespace(namespace),
+            reach: SecretReach::Namespace(namespace),
         });
     }
-    outsiders
+    other_clusters
 }

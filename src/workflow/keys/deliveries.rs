@@ -1,8 +1,10 @@
-//! Plans how the new key gets into each Secret: once for each source in Git, and once for each site otherwise.
+//! Plans the deliveries of a new key: the shell commands that store it in each Secret.
+//!
+//! A Secret from Git gets one delivery for each source file. Any other Secret gets one for each site.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Run;
+use super::KeyContext;
 use super::git_state::GitState;
 use super::sharing::SecretRef;
 use crate::discovery::SecretLookup;
@@ -11,28 +13,29 @@ use crate::model::cluster::ClusterId;
 use crate::publish::{Delivery, KeptBy, KubeContext, Request};
 use crate::s3::Keys;
 
-impl Run<'_> {
+impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.
     pub(super) fn plan_deliveries(&self, git: &GitState, keys: &Keys) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
-        let key_file = self.args.credentials.canonicalize().unwrap_or_else(|_| self.args.credentials.clone());
-        let kubeconfig = self.args.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
+        let key_file = self.request.key_file.canonicalize().unwrap_or_else(|_| self.request.key_file.clone());
+        let kubeconfig = self.request.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
         let kubeconfig = kubeconfig.as_ref().map(|file| file.to_string_lossy());
 
-        let ids = self.subject.clusters.iter().map(|(cluster, _)| &cluster.id);
+        let ids = self.scope.clusters.iter().map(|scoped| &scoped.cluster.id);
         let unconfigured = ids.filter(|id| git.fleet.config().context(id).is_none());
         let has_several_roots = unconfigured.map(|id| &id.root).collect::<BTreeSet<_>>().len() > 1;
 
         let mut deliveries = Vec::new();
-        for (cluster, secret) in self.subject.secrets() {
+        for (cluster, secret) in self.scope.secrets() {
             let id = &cluster.id;
-            let mut others = cluster.backup.storages.values().filter_map(Storage::credentials_secret);
-            let like = others.find_map(|name| match git.sources.find(id, name) {
+            // A new Secret is encrypted like an existing one of the same cluster.
+            let mut secret_names = cluster.backup.storages.values().filter_map(Storage::credentials_secret);
+            let model_source = secret_names.find_map(|name| match git.sources.find(id, name) {
                 SecretLookup::Found(source) => Some(source),
                 SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
             });
 
-            let request = Request {
+            let secret_request = Request {
                 root: &id.root,
                 namespace: id.namespace.as_deref(),
                 secret,
@@ -41,17 +44,20 @@ impl Run<'_> {
                 context: self.choose_context(git, id, has_several_roots),
                 kubeconfig: kubeconfig.as_deref(),
                 sealing: &git.sources.find_sealing(id),
-                like: like.as_deref(),
+                like: model_source.as_deref(),
                 exists: &|file| git.paths.contains(file.as_str()),
             };
-            let mut delivery = request.delivery(&git.sources.find(id, secret));
+            let mut delivery = secret_request.delivery(&git.sources.find(id, secret));
 
             if let Some(conflict) =
-                self.subject.conflicts.get(&SecretRef { cluster: id.clone(), name: secret.to_owned() })
+                self.scope.conflicts.get(&SecretRef { cluster: id.clone(), name: secret.to_owned() })
             {
                 delivery.withhold(conflict.clone());
             }
-            if has_several_roots && request.context == KubeContext::Current && delivery.kept_by == KeptBy::Cluster {
+            if has_several_roots
+                && secret_request.context == KubeContext::Current
+                && delivery.kept_by == KeptBy::Cluster
+            {
                 delivery.note.get_or_insert_with(|| format!("run this in the context of {}", id.root));
             }
             deliveries.push(delivery);
@@ -67,14 +73,16 @@ impl Run<'_> {
     /// Returns the context for a cluster's commands. `has_several_roots` counts the roots without a configured context.
     fn choose_context<'a>(&'a self, git: &'a GitState, id: &ClusterId, has_several_roots: bool) -> KubeContext<'a> {
         let config = git.fleet.config();
+        if git.count_deployments(id) != Some(1) {
+            return KubeContext::Unknown;
+        }
         match self.live.found.get(id).map(Vec::as_slice).unwrap_or_default() {
-            _ if git.count_deployments(id) != Some(1) => return KubeContext::Unknown,
             [live] => return live.client.context().map_or(KubeContext::Current, KubeContext::Named),
             [] if !self.live.mismatched.contains(id) => {}
             _ => return KubeContext::Unknown,
         }
 
-        match (config.context(id), self.args.context.as_slice()) {
+        match (config.context(id), self.request.contexts.as_slice()) {
             (Some(configured), _) => KubeContext::Named(configured),
             _ if git.fleet.has_name_clash(id) || config.has_contexts() => KubeContext::Unknown,
             (None, []) => KubeContext::Current,
@@ -91,7 +99,8 @@ fn withhold_competing_seals(deliveries: &mut [Delivery]) {
         by_file.entry((delivery.file.clone(), delivery.secret.clone())).or_default().push(delivery);
     }
 
-    let competing = by_file.into_values().filter(|group| group.iter().any(|one| one.commands != group[0].commands));
+    let competing =
+        by_file.into_values().filter(|group| group.iter().any(|delivery| delivery.commands != group[0].commands));
     for delivery in competing.flatten() {
         delivery
             .withhold("several sites or namespaces deploy this file: seal it so that all can decrypt it".to_owned());

@@ -1,4 +1,7 @@
-//! Checks that `grep` and `sed` read the same key from a file as leeward did. leeward accepts many more spellings.
+//! Checks the format of a key file before leeward prints shell commands that read it.
+//!
+//! Those commands use `grep` and `sed`, which understand only plain `NAME=VALUE` lines. leeward accepts more formats, so
+//! the commands could otherwise store a different key than the tested one.
 
 use std::path::Path;
 

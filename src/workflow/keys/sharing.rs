@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::git_state::GitState;
+use super::scope::ScopedCluster;
 use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
@@ -16,7 +17,7 @@ pub(super) struct SecretRef {
 }
 
 /// A storage that reads a Secret.
-pub(super) struct Reader<'a> {
+pub(super) struct SecretReader<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) storage: &'a Storage,
     pub(super) secret: SecretRef,
@@ -25,14 +26,14 @@ pub(super) struct Reader<'a> {
 }
 
 /// Returns groups of storages that always have the same key. Each group has at least one of the selected storages.
-pub(super) fn find_groups<'a>(git: &'a GitState, selected: &'a [(Cluster, Vec<Storage>)]) -> Vec<Vec<Reader<'a>>> {
+pub(super) fn find_groups<'a>(git: &'a GitState, selected: &'a [ScopedCluster]) -> Vec<Vec<SecretReader<'a>>> {
     let mut readers = Vec::new();
-    for (cluster, storages) in selected {
-        readers.extend(storages.iter().filter_map(|storage| Reader::new(git, cluster, storage)));
+    for ScopedCluster { cluster, storages, .. } in selected {
+        readers.extend(storages.iter().filter_map(|storage| SecretReader::new(git, cluster, storage)));
     }
     let selected_count = readers.len();
-    for cluster in &git.known.clusters {
-        readers.extend(cluster.backup.storages.values().filter_map(|storage| Reader::new(git, cluster, storage)));
+    for cluster in &git.declared.clusters {
+        readers.extend(cluster.backup.storages.values().filter_map(|storage| SecretReader::new(git, cluster, storage)));
     }
 
     let mut by_source: BTreeMap<String, Vec<usize>> = BTreeMap::new();
@@ -44,7 +45,8 @@ pub(super) fn find_groups<'a>(git: &'a GitState, selected: &'a [(Cluster, Vec<St
         }
     }
 
-    let mut remaining: BTreeMap<usize, Reader<'_>> = readers.into_iter().enumerate().collect();
+    // Two readers are linked by a common source or a common Secret. Each connected component is a group.
+    let mut remaining: BTreeMap<usize, SecretReader<'_>> = readers.into_iter().enumerate().collect();
     let mut groups = Vec::new();
     for start in 0..selected_count {
         let mut group = Vec::new();
@@ -57,12 +59,14 @@ pub(super) fn find_groups<'a>(git: &'a GitState, selected: &'a [(Cluster, Vec<St
             pending.extend(by_name.entry(reader.qualified_name()).or_default().extract_if(.., is_linked));
             group.push(reader);
         }
-        groups.extend((!group.is_empty()).then_some(group));
+        if !group.is_empty() {
+            groups.push(group);
+        }
     }
     groups
 }
 
-impl<'a> Reader<'a> {
+impl<'a> SecretReader<'a> {
     fn new(git: &GitState, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
         let name = storage.credentials_secret().filter(|_| storage.kind() == "s3")?;
         let source = match git.sources.find(&cluster.id, name) {
@@ -82,7 +86,8 @@ impl<'a> Reader<'a> {
         format!("{}/{}", self.cluster.id.namespace.as_deref().unwrap_or_default(), self.secret.name)
     }
 
-    /// Returns whether two Secrets with the same namespace and name may be one object. Two known sources decide by themselves.
+    /// Returns whether two Secrets with the same namespace and name may be one object. If both sources are known, only
+    /// those are compared.
     fn may_share(&self, other: &Self, git: &GitState) -> bool {
         (self.source.is_none() || other.source.is_none())
             && git.sources.may_share_site(&self.cluster.id, &other.cluster.id)

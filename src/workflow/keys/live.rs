@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::KeyRequest;
 use super::git_state::GitState;
-use super::places::Subject;
-use crate::cli::KeyArgs;
+use super::scope::{KeyScope, ScopedCluster};
 use crate::failure::{Failure, refused};
 use crate::kubernetes::{Access, Cluster as KubeClient, How, Wanted};
 use crate::model::backup::{Backup, Storage};
@@ -16,54 +16,55 @@ use crate::model::cluster::ClusterId;
 use crate::model::live::{Reading, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
-use crate::workflow::cluster_lookup as subject;
+use crate::suggestion::{Hint, placeholder};
+use crate::workflow::cluster_lookup;
 use crate::workflow::sites::{access_for, check_identity};
 
-/// How long an API server has for all answers.
+/// The time limit for all requests to one API server.
 const DEADLINE: Duration = Duration::from_mins(1);
 
-/// A cluster of Git on one API server.
-pub(super) struct LiveCluster {
+/// One deployment of a cluster that Git declares.
+pub(super) struct DeployedCluster {
     pub(super) client: Rc<KubeClient>,
     pub(super) state: ClusterState,
     pub(super) spec: Backup,
     /// All Backups of the namespace: those of other and of deleted clusters can name the same Secret.
     pub(super) backups: Vec<BackupObject>,
     /// The names of the Secrets that get the new key.
-    pub(super) rotated: BTreeSet<String>,
+    pub(super) rotated_secrets: BTreeSet<String>,
     /// The existing Secrets that storages and Backups name.
     pub(super) secrets: BTreeMap<String, Result<Value, Trouble>>,
 }
 
 #[derive(Default)]
-pub(super) struct LiveState {
-    pub(super) found: BTreeMap<ClusterId, Vec<LiveCluster>>,
+pub(super) struct LiveClusters {
+    pub(super) found: BTreeMap<ClusterId, Vec<DeployedCluster>>,
     /// The clusters that were not read on all their sites, with the reason.
     pub(super) unread: BTreeMap<ClusterId, Failure>,
     /// The clusters whose name belongs to another cluster on an API server that was asked.
     pub(super) mismatched: BTreeSet<ClusterId>,
 }
 
-impl LiveState {
-    /// Reads the clusters that the flags or `leeward.yaml` lead to.
+impl LiveClusters {
+    /// Reads the clusters in scope, from the contexts of the request or of `leeward.yaml`.
     ///
     /// # Errors
     /// Fails if Secrets are requested and an API server does not answer.
-    pub(super) fn read(args: &KeyArgs, git: &GitState, subject: &Subject) -> anyhow::Result<Self> {
-        let mut reader = Reader {
-            args,
+    pub(super) fn read(request: &KeyRequest, git: &GitState, scope: &KeyScope) -> anyhow::Result<Self> {
+        let mut reader = ClusterReader {
+            request,
             git,
-            endpoint: &subject.endpoint,
+            endpoint: &scope.endpoint,
             clients: BTreeMap::new(),
-            uids: BTreeSet::new(),
+            seen_uids: BTreeSet::new(),
             live: Self::default(),
         };
 
-        for (cluster, storages) in &subject.clusters {
-            let rotated = storages.iter().filter_map(Storage::credentials_secret).map(str::to_owned).collect();
-            match reader.read_cluster(&cluster.id, &rotated) {
+        for ScopedCluster { cluster, storages, .. } in &scope.clusters {
+            let rotated_secrets = storages.iter().filter_map(Storage::credentials_secret).map(str::to_owned).collect();
+            match reader.read_cluster(&cluster.id, &rotated_secrets) {
                 Ok(()) => {}
-                Err(error) if reads_secrets(args) => {
+                Err(error) if request.reads_secrets() => {
                     return Err(error.context(format!("failed to find out which key `{}` uses", cluster.id)));
                 }
                 Err(error) => {
@@ -74,60 +75,69 @@ impl LiveState {
         Ok(reader.live)
     }
 
-    pub(super) fn clusters(&self) -> impl Iterator<Item = &LiveCluster> {
+    pub(super) fn clusters(&self) -> impl Iterator<Item = &DeployedCluster> {
         self.found.values().flatten()
     }
 }
 
-struct Reader<'a> {
-    args: &'a KeyArgs,
+struct ClusterReader<'a> {
+    request: &'a KeyRequest,
     git: &'a GitState,
     endpoint: &'a str,
     clients: BTreeMap<Option<String>, Rc<KubeClient>>,
-    /// The cluster objects that are assigned already. Two contexts can lead to one API server.
-    uids: BTreeSet<String>,
-    live: LiveState,
+    /// The UIDs of the cluster objects that were counted already. Two contexts can lead to one API server.
+    seen_uids: BTreeSet<String>,
+    live: LiveClusters,
 }
 
-impl Reader<'_> {
-    fn read_cluster(&mut self, id: &ClusterId, rotated: &BTreeSet<String>) -> anyhow::Result<()> {
+impl ClusterReader<'_> {
+    /// Looks for a cluster on each API server that may run it, and records the result in `self.live`.
+    fn read_cluster(&mut self, id: &ClusterId, rotated_secrets: &BTreeSet<String>) -> anyhow::Result<()> {
         let accesses = self.list_accesses(id);
-        let fact = if accesses.is_empty() { "no --context" } else { "it is in none of the clusters that were read" };
-        let mut reason = refused(fact).hint("--context NAME,OTHER");
+        let message = if accesses.is_empty() { "no --context" } else { "it is in none of the clusters that were read" };
+        let mut reason = refused(message).hint(Hint::flag("--context", placeholder("NAME,OTHER")));
         let mut found = Vec::new();
         let mut unidentified = Vec::new();
 
         for access in accesses {
             let client = self.connect(&access)?;
             let Some(namespace) = &id.namespace else { break };
-            let Some((state, backups)) = subject::read(&client, namespace, &id.name)? else { continue };
+            let Some((state, backups)) = cluster_lookup::read(&client, namespace, &id.name)? else { continue };
 
             let identity = check_identity(&self.git.fleet, id, &client, &state);
             let spec = state.backup()?;
-            let cluster =
-                LiveCluster { client, state, spec, backups, rotated: rotated.clone(), secrets: BTreeMap::new() };
+            let cluster = DeployedCluster {
+                client,
+                state,
+                spec,
+                backups,
+                rotated_secrets: rotated_secrets.clone(),
+                secrets: BTreeMap::new(),
+            };
 
             if let Err(mismatch) = identity {
                 reason = mismatch.to_failure(id, &cluster.client.describe());
                 self.live.mismatched.insert(id.clone());
 
                 let uses_endpoint = cluster.spec.storages.values().any(|storage| storage.endpoint() == self.endpoint);
-                unidentified.extend((uses_endpoint && !mismatch.is_certain()).then_some(cluster));
-            } else if cluster.state.meta.uid.is_empty() || self.uids.insert(cluster.state.meta.uid.clone()) {
+                if uses_endpoint && !mismatch.is_certain() {
+                    unidentified.push(cluster);
+                }
+            } else if cluster.state.meta.uid.is_empty() || self.seen_uids.insert(cluster.state.meta.uid.clone()) {
                 found.push(cluster);
             }
         }
 
-        let gap = if found.is_empty() { Some(reason) } else { self.check_count(id, found.len()).err() };
-        if let Some(reason) = gap {
+        let incomplete = if found.is_empty() { Some(reason) } else { self.check_count(id, found.len()).err() };
+        if let Some(reason) = incomplete {
             self.live.unread.insert(id.clone(), reason);
         } else {
-            // These do not stand in for the cluster, but may be further deployments of it that Git does not show.
+            // Unidentified clusters were not counted, but may be further deployments that Git does not show.
             found.append(&mut unidentified);
         }
 
-        if reads_secrets(self.args) {
-            found.iter_mut().for_each(LiveCluster::read_secrets);
+        if self.request.reads_secrets() {
+            found.iter_mut().for_each(DeployedCluster::read_secrets);
         }
         self.live.found.insert(id.clone(), found);
         Ok(())
@@ -143,20 +153,25 @@ impl Reader<'_> {
             return Ok(());
         }
 
-        let fact = format!("`{}` is deployed {expected} times, and leeward found {found}", id.root);
-        Err(refused(fact).hint(match self.git.fleet.config().context(id) {
-            Some(_) => "remove the cluster's `context` from leeward.yaml, and name each site with --context",
-            None => "--context NAME,OTHER",
+        let message = format!("`{}` is deployed {expected} times, and leeward found {found}", id.root);
+        Err(refused(message).hint(match self.git.fleet.config().context(id) {
+            Some(_) => "remove the cluster's `context` from leeward.yaml, and name each site with --context".into(),
+            None => Hint::flag("--context", placeholder("NAME,OTHER")),
         }))
     }
 
     /// Returns the API servers that may run a cluster. The current context counts only with `--kubeconfig`.
     fn list_accesses(&self, id: &ClusterId) -> Vec<Access> {
-        let named = self.args.context.iter().map(Some).chain(self.args.context.is_empty().then_some(None));
-        let flags = named.map(|context| Access::named(context, self.args.kubeconfig.as_ref(), DEADLINE));
+        let contexts = if self.request.contexts.is_empty() {
+            vec![None]
+        } else {
+            self.request.contexts.iter().map(Some).collect()
+        };
 
         let mut seen = BTreeSet::new();
-        flags
+        contexts
+            .into_iter()
+            .map(|context| Access::named(context, self.request.kubeconfig.as_ref(), DEADLINE))
             .map(|flags| access_for(self.git.fleet.config(), id, &flags))
             .filter(|access| access.is_named() && seen.insert(access.context.clone()))
             .collect()
@@ -170,12 +185,12 @@ impl Reader<'_> {
     }
 }
 
-impl LiveCluster {
+impl DeployedCluster {
     fn read_secrets(&mut self) {
-        let of_storages = self.spec.storages.values().filter_map(Storage::credentials_secret);
-        let of_backups = self.backups.iter().filter_map(|backup| backup.s3["credentialsSecret"].as_str());
+        let storage_secrets = self.spec.storages.values().filter_map(Storage::credentials_secret);
+        let backup_secrets = self.backups.iter().filter_map(|backup| backup.s3["credentialsSecret"].as_str());
         let names: BTreeSet<&str> =
-            of_storages.chain(of_backups).chain(self.rotated.iter().map(String::as_str)).collect();
+            storage_secrets.chain(backup_secrets).chain(self.rotated_secrets.iter().map(String::as_str)).collect();
 
         let namespace = self.state.meta.namespace.as_str();
         let request = |name| Wanted { id: ObjectId::within(("", "v1", "Secret"), (namespace, name)), how: How::Whole };
@@ -190,8 +205,4 @@ impl LiveCluster {
             self.secrets.insert(id.name, secret);
         }
     }
-}
-
-fn reads_secrets(args: &KeyArgs) -> bool {
-    args.revoke || args.read_secrets
 }

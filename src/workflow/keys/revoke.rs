@@ -4,47 +4,49 @@
 use secrecy::SecretString;
 
 use super::git_state::GitState;
-use super::{Run, file, secrets};
-use crate::commands::next::Command;
+use super::{KeyContext, key_file, secrets};
 use crate::failure::{Failure, outside, refused};
 use crate::report::KeyReport;
 use crate::s3::{Account, Keys, is_refused};
+use crate::suggestion::{Subcommand, SuggestedCommand};
 
-const WHOLE_USER: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
+const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
     use it are locked out too. To undo: mc admin user enable ALIAS USER";
 
-impl Run<'_> {
+impl KeyContext<'_> {
     /// Disables the old keys that the file names.
     ///
     /// # Errors
     /// Refuses while something may still use one of them.
     pub(super) fn revoke(&self, new_key: Option<Keys>, git: Option<&GitState>) -> anyhow::Result<KeyReport> {
-        let path = &self.args.credentials;
-        let old = file::old(path)?;
+        let path = &self.request.key_file;
+        let old_keys = key_file::read_old_keys(path)?;
         let new_key = new_key.ok_or_else(|| refused(format!("`{}` is empty", path.display())))?;
-        if old.iter().any(|key| secrets::is_same(key, &new_key.access)) {
+        if old_keys.iter().any(|key| secrets::is_same_key(key, &new_key.access)) {
             return Err(refused(format!("`{}` has the same key as the old and the new one", path.display())).into());
         }
 
-        // The API servers have a deadline, so they are asked first. A new key that fails is the more useful error.
-        let checked = self.check_clusters(&old, &new_key);
+        // Check the clusters first, before their connections time out. But report a failing new key first, which is more useful.
+        let checked_secrets = self.check_clusters(&old_keys, &new_key);
         let mut report = self.require_working(&new_key)?;
-        report.secrets = checked?;
+        report.secrets = checked_secrets?;
         if let Some(git) = git {
-            self.check_git_secrets(git, &old)?;
+            self.check_git_secrets(git, &old_keys)?;
         }
         report.operation = "already-revoked";
         report.next = None;
 
-        for (key, account) in self.find_accounts(&old, &new_key)? {
-            self.admin().and_then(|admin| admin.disable(key, &account)).map_err(|error| self.failure(error))?;
+        for (key, account) in self.find_accounts(&old_keys, &new_key)? {
+            self.connect_admin()
+                .and_then(|admin| admin.disable(key, &account))
+                .map_err(|error| self.storage_failure(error))?;
             if !self.is_disabled(key)? {
                 return Err(outside("the storage still takes the old key, although it said that it is disabled").into());
             }
 
             report.operation = "revoked";
             if matches!(account, Account::User { .. }) {
-                report.warnings.push(WHOLE_USER.to_owned());
+                report.warnings.push(USER_DISABLED_WARNING.to_owned());
             }
         }
 
@@ -54,59 +56,65 @@ impl Run<'_> {
 
     /// Tests the new key, and refuses unless it works wherever the old one is needed.
     fn require_working(&self, new_key: &Keys) -> anyhow::Result<KeyReport> {
-        if let Some(reason) = self.archives.invalid.first() {
+        if let Some(reason) = self.extra_folders.untestable.first() {
             return Err(
                 refused(format!("the new key cannot be tested in every folder of the old one: {reason}")).into()
             );
         }
 
-        let mut trials = self.test_key(new_key)?;
-        let warnings = self.excuse_unused(&mut trials);
+        let mut tests = self.test_key(new_key)?;
+        let warnings = self.drop_unneeded_copy_folders(&mut tests);
 
-        if let Some(failed) = trials.iter().find(|trial| trial.proof.calls.iter().any(|call| call.answer != Ok(Ok(()))))
-        {
-            let fact = format!(
+        if let Some(failed) = tests.iter().find(|test| !test.has_passed()) {
+            let message = format!(
                 "the new key of `{}` is not known to work in `{}`, so the old one stays",
-                self.args.credentials.display(),
-                failed.folder.place.path()
+                self.request.key_file.display(),
+                failed.folder.location.path()
             );
-            let hint =
-                Command::new("key").typed(self.args, &["revoke", "read_secrets"]).switch("--read-secrets", true).line();
-            return Err(refused(fact).hint(hint).into());
+            let flags = self.request.provide_flags.clone().without(&["--read-secrets"]).switch("--read-secrets");
+            let hint = SuggestedCommand::leeward(Subcommand::Key).append(&flags);
+            return Err(refused(message).hint(hint).into());
         }
-        Ok(KeyReport { warnings, ..self.report(false, &trials) })
+        Ok(KeyReport { warnings, ..self.build_report(false, &tests) })
     }
 
     /// Returns the accounts of the old keys that still work. All are checked before the first one is disabled.
     fn find_accounts<'k>(
         &self,
-        old: &'k [SecretString],
+        old_keys: &'k [SecretString],
         new_key: &Keys,
     ) -> Result<Vec<(&'k SecretString, Account)>, Failure> {
         let mut accounts = Vec::new();
-        for key in old {
+        for key in old_keys {
             if self.is_disabled(key)? {
                 continue;
             }
 
-            let account = self.admin().and_then(|admin| admin.find_account(key, &new_key.access));
-            let account = account.map_err(|error| self.failure(error))?;
+            let account = self.connect_admin().and_then(|admin| admin.find_account(key, &new_key.access));
+            let account = account.map_err(|error| self.storage_failure(error))?;
             if let Account::User { active_keys } = &account {
-                let others = active_keys.iter().filter(|own| !old.iter().any(|key| secrets::is_same(key, own))).count();
+                let others = active_keys
+                    .iter()
+                    .filter(|active_key| !old_keys.iter().any(|key| secrets::is_same_key(key, active_key)))
+                    .count();
                 if others > 0 {
-                    let fact =
+                    let message =
                         format!("the old key is a MinIO user, and {others} of its access keys would stop with it");
-                    return Err(refused(fact).hint("replace and disable them first: mc admin accesskey ls ALIAS USER"));
+                    return Err(
+                        refused(message).hint("replace and disable them first: mc admin accesskey ls ALIAS USER")
+                    );
                 }
             }
             accounts.push((key, account));
         }
 
+        // Users come last, because disabling one also affects its access keys.
         accounts.sort_by_key(|(_, account)| matches!(account, Account::User { .. }));
         Ok(accounts)
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_refused(&self.subject.places[0], key, self.clock()).map_err(|error| self.failure(error))
+        is_refused(&self.scope.locations[0], key, (self.request.timeout, self.now))
+            .map_err(|error| self.storage_failure(error))
     }
 }

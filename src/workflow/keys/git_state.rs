@@ -1,50 +1,49 @@
-//! The facts that `key` needs from Git: the clusters, their sites and the sources of their Secrets.
+//! Reads everything that the key workflow needs from Git: the clusters, their sites and the sources of their Secrets.
 
 use std::collections::BTreeSet;
 
-use super::outsiders::{Outsider, find_outsiders};
-use crate::builder::Choice;
-use crate::cli::{BuilderArgs, KeyArgs};
+use super::other_clusters::{OtherCluster, find_other_clusters};
 use crate::discovery::{Inventory, Root, SecretSources, SecretTree, SurveyedTree};
 use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::model::cluster::ClusterId;
 use crate::workflow::declared_clusters::Known;
 use crate::workflow::recovery::{config_in, load_fleet};
-use crate::workflow::roots::{builder, built};
+use crate::workflow::roots::built;
+use crate::workflow::{BuildOptions, RepositoryOptions};
 
 pub(super) struct GitState {
-    pub(super) known: Known,
+    pub(super) declared: Known,
     pub(super) fleet: Fleet,
     pub(super) sources: SecretSources,
-    /// A message for each folder that may hold more clusters.
+    /// A message for each folder that cannot be read, and so may hold more clusters.
     pub(super) unread: Vec<String>,
     /// Every file of the repository.
     pub(super) paths: BTreeSet<String>,
-    pub(super) outsiders: Vec<Outsider>,
+    pub(super) other_clusters: Vec<OtherCluster>,
     inventory: Inventory,
 }
 
 impl GitState {
-    pub(super) fn read(args: &KeyArgs) -> anyhow::Result<Self> {
-        let known = Known::read(&args.repo, args.base.as_deref())?;
-        let repository = Repository::open(&args.repo)?;
-        let tree = repository.tree(&repository.base(args.base.as_deref())?.commit)?;
+    pub(super) fn read(options: &RepositoryOptions) -> anyhow::Result<Self> {
+        let declared = Known::read(&options.path, options.base.as_deref())?;
+        let repository = Repository::open(&options.path)?;
+        let tree = repository.tree(&repository.base(options.base.as_deref())?.commit)?;
         let paths = tree.walk()?;
         let surveyed = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
         let deployed = surveyed.deployed()?;
         let inventory = surveyed.inventory(&[])?;
 
         let broken =
-            known.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
+            declared.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
         let skipped = inventory.survey.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
         let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.fact.clone())).collect();
 
         let config = config_in(&tree)?.unwrap_or_default();
-        let ids = known.clusters.iter().map(|cluster| &cluster.id);
+        let ids = declared.clusters.iter().map(|cluster| &cluster.id);
         let contexts = ids.filter_map(|id| Some((id.clone(), config.context(id)?.to_owned()))).collect();
 
-        let builder = builder(&BuilderArgs { builder: Choice::Auto, timeout: 60 });
+        let builder = BuildOptions::default().create_builder();
         let build = |root: &Root| {
             let applied = built(&tree, root, &builder).ok()?.applied(root);
             Some(applied.objects.into_iter().map(|built| built.object).collect())
@@ -53,23 +52,24 @@ impl GitState {
             files: &tree,
             paths: &paths,
             roots: &deployed,
-            clusters: &known.clusters,
+            clusters: &declared.clusters,
             contexts: &contexts,
             build: &build,
         })?;
 
-        let outsiders = find_outsiders(&tree, &inventory, &builder);
+        let other_clusters = find_other_clusters(&tree, &inventory, &builder);
         let fleet = load_fleet(&tree, &builder, config)?;
         let paths = paths.iter().map(|(path, _)| path.clone()).collect();
-        Ok(Self { known, fleet, sources, unread, paths, outsiders, inventory })
+        Ok(Self { declared: declared, fleet, sources, unread, paths, other_clusters, inventory })
     }
 
-    /// Returns how many live clusters a cluster of Git stands for: several sites can deploy one folder.
+    /// Returns how often a cluster in Git is deployed: several sites can deploy one folder.
     /// Returns `None` if an `ApplicationSet` generates any number of them.
     pub(super) fn count_deployments(&self, cluster: &ClusterId) -> Option<usize> {
         let installations = self.inventory.installations(&cluster.root);
-        let distinct: BTreeSet<_> = installations.iter().map(|one| (&one.site, &one.owner.object)).collect();
+        let distinct: BTreeSet<_> =
+            installations.iter().map(|installation| (&installation.site, &installation.owner.object)).collect();
 
-        installations.iter().all(|one| !one.is_template).then_some(distinct.len().max(1))
+        installations.iter().all(|installation| !installation.is_template).then_some(distinct.len().max(1))
     }
 }

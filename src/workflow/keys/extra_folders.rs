@@ -1,5 +1,7 @@
-//! The folders that a key needs beyond the storages in Git. The operator restores and deletes a Backup at the location in
-//! its status, with today's Secret, and copies are stored beside the storages of their target.
+//! Finds the S3 folders that a key needs in addition to those of the storages in Git.
+//!
+//! The operator restores and deletes a Backup at the location in its status, but with the current Secret. So the key needs
+//! the folders of earlier Backups. It also needs those to which `leeward backups --copy-to` writes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +9,8 @@ use secrecy::SecretString;
 use serde_json::json;
 
 use super::git_state::GitState;
-use super::live::{LiveCluster, LiveState};
-use super::places::{Subject, place, places, target_storage};
+use super::live::{DeployedCluster, LiveClusters};
+use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
 use super::secrets;
 use crate::failure::Failure;
 use crate::model::backup::Storage;
@@ -20,7 +22,7 @@ use crate::verify::Destination;
 
 /// Why a key needs a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum FolderPurpose {
     /// A storage in Git writes there.
     Storage,
     /// A Backup or a storage of a live cluster refers to it.
@@ -30,49 +32,50 @@ pub(super) enum Purpose {
 }
 
 #[derive(Clone)]
-pub(super) struct Folder {
-    pub(super) place: Place,
-    pub(super) purpose: Purpose,
+pub(super) struct RequiredFolder {
+    pub(super) location: Place,
+    pub(super) purpose: FolderPurpose,
 }
 
 #[derive(Default)]
-pub(super) struct Archives {
+pub(super) struct ExtraFolders {
     /// The folders by `BUCKET/PREFIX`.
-    pub(super) folders: BTreeMap<String, Folder>,
+    pub(super) folders: BTreeMap<String, RequiredFolder>,
     /// A message for each location that leeward cannot test.
-    pub(super) invalid: BTreeSet<String>,
+    pub(super) untestable: BTreeSet<String>,
     /// Other endpoints at which Backups use a Secret that gets the new key.
     pub(super) other_endpoints: BTreeSet<String>,
 }
 
-impl Archives {
+impl ExtraFolders {
     /// Collects the folders. A Secret that holds one of `access_keys` counts like those that get the new key.
-    pub(super) fn find(git: &GitState, subject: &Subject, live: &LiveState, access_keys: &[SecretString]) -> Self {
-        let mut archives = Self::default();
+    pub(super) fn find(git: &GitState, scope: &KeyScope, live: &LiveClusters, access_keys: &[SecretString]) -> Self {
+        let mut extra_folders = Self::default();
         for cluster in live.clusters() {
-            archives.add_live(subject, cluster, access_keys);
+            extra_folders.add_live(scope, cluster, access_keys);
         }
-        archives.add_copies(git, subject);
+        extra_folders.add_copies(git, scope);
 
-        let configured: BTreeSet<String> = subject.places.iter().map(Place::path).collect();
-        archives.folders.retain(|path, _| {
+        // Access to a storage's folder includes its subfolders.
+        let configured: BTreeSet<String> = scope.locations.iter().map(Place::path).collect();
+        extra_folders.folders.retain(|path, _| {
             let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
             !parents.chain([path.as_str()]).any(|folder| configured.contains(folder))
         });
-        archives
+        extra_folders
     }
 
-    fn add_live(&mut self, subject: &Subject, cluster: &LiveCluster, access_keys: &[SecretString]) {
+    fn add_live(&mut self, scope: &KeyScope, cluster: &DeployedCluster, access_keys: &[SecretString]) {
         let is_rotated =
-            |storage: &Storage| storage.credentials_secret().is_some_and(|name| cluster.rotated.contains(name));
+            |storage: &Storage| storage.credentials_secret().is_some_and(|name| cluster.rotated_secrets.contains(name));
         let uses_key = |storage: &Storage| {
             let secret = storage.credentials_secret().and_then(|name| cluster.secrets.get(name)?.as_ref().ok());
-            let holds_key = secret.is_some_and(|secret| secrets::has(secret, access_keys));
-            storage.endpoint() == subject.endpoint && (holds_key || is_rotated(storage))
+            let holds_key = secret.is_some_and(|secret| secrets::contains_key(secret, access_keys));
+            storage.endpoint() == scope.endpoint && (holds_key || is_rotated(storage))
         };
 
         for storage in cluster.spec.storages.values().filter(|storage| uses_key(storage)) {
-            self.add(subject, places(storage, &cluster.spec), Purpose::Live);
+            self.add(scope, storage_locations(storage, &cluster.spec), FolderPurpose::Live);
         }
 
         for backup in &cluster.backups {
@@ -83,49 +86,49 @@ impl Archives {
                 let prefix = destination.path.rsplit_once('/').map_or("", |(folder, _)| folder);
                 let s3 = json!({"bucket": destination.bucket, "prefix": prefix, "region": storage.text("region")});
                 let folder = Storage { name: storage.name, value: json!({"type": "s3", "s3": s3}) };
-                self.add(subject, place(&folder).map(|place| vec![place]), Purpose::Live);
+                self.add(scope, backup_location(&folder).map(|location| vec![location]), FolderPurpose::Live);
             } else if is_rotated(&storage) {
                 self.other_endpoints.insert(storage.endpoint());
             }
         }
     }
 
-    fn add_copies(&mut self, git: &GitState, subject: &Subject) {
-        for (cluster, storages) in &subject.clusters {
+    fn add_copies(&mut self, git: &GitState, scope: &KeyScope) {
+        for ScopedCluster { cluster, storages, .. } in &scope.clusters {
             let folder = match &cluster.id.namespace {
                 Some(namespace) => format!("copies/{namespace}/{}", cluster.id.name),
                 None => "copies".to_owned(),
             };
 
-            for (name, entry) in git.known.targets(cluster) {
+            for (name, entry) in git.declared.targets(cluster) {
                 let Ok(Target::S3(target)) = entry.target(name, WrittenAs::Fields) else { continue };
                 let copies = target_storage(name, &target, &folder);
                 let uses_key =
                     storages.iter().any(|storage| storage.credentials_secret() == copies.credentials_secret());
 
-                if uses_key && copies.endpoint() == subject.endpoint {
-                    self.add(subject, place(&copies).map(|place| vec![place]), Purpose::Copies);
+                if uses_key && copies.endpoint() == scope.endpoint {
+                    self.add(scope, backup_location(&copies).map(|location| vec![location]), FolderPurpose::Copies);
                 }
             }
         }
     }
 
-    fn add(&mut self, subject: &Subject, places: Result<Vec<Place>, Failure>, purpose: Purpose) {
-        let places = places.unwrap_or_else(|failure| {
-            self.invalid.insert(failure.fact);
+    fn add(&mut self, scope: &KeyScope, locations: Result<Vec<Place>, Failure>, purpose: FolderPurpose) {
+        let locations = locations.unwrap_or_else(|failure| {
+            self.untestable.insert(failure.fact);
             Vec::new()
         });
 
-        for Place { bucket, prefix, region, .. } in places {
+        for Place { bucket, prefix, region, .. } in locations {
             // The key goes only to the server that Git or the flags name.
-            let place = Place { bucket, prefix, region, ..subject.places[0].clone() };
-            self.folders.entry(place.path()).or_insert(Folder { place, purpose });
+            let location = Place { bucket, prefix, region, ..scope.locations[0].clone() };
+            self.folders.entry(location.path()).or_insert(RequiredFolder { location, purpose });
         }
     }
 }
 
 /// Returns the storage in a Backup's status, or else the cluster's storage of that name.
-fn recorded_storage(backup: &BackupObject, cluster: &LiveCluster) -> Option<Storage> {
+fn recorded_storage(backup: &BackupObject, cluster: &DeployedCluster) -> Option<Storage> {
     if backup.s3.is_null() {
         return cluster
             .spec

@@ -1,0 +1,75 @@
+//! `leeward key`: creates and tests an S3 access key, or revokes the old one.
+
+use std::time::Duration;
+
+use jiff::Timestamp;
+
+use super::Answer;
+use crate::cli::{Format, KeyArgs, repeat_flags};
+use crate::model::target::DEFAULT_REGION;
+use crate::suggestion::Subcommand;
+use crate::workflow::RepositoryOptions;
+use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage};
+
+pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+    crate::workflow::forges::require_configured_context(
+        args.flag_without_context.as_deref(),
+        &args.repo,
+        args.base.as_deref(),
+    )?;
+
+    let KeyOutcome { report, notes } = keys::run(&to_request(args), now)?;
+
+    let code = match report.works {
+        Some(true) => 0,
+        Some(false) => 1,
+        None => 4,
+    };
+    Ok(Answer { code, notes, ..Answer::of(&report, format) })
+}
+
+fn to_request(args: &KeyArgs) -> KeyRequest {
+    let mut propose_flags = repeat_flags(Subcommand::Propose, args).without(&[
+        "--storage",
+        "--context",
+        "--kubeconfig",
+        "--timeout",
+        "--cluster",
+    ]);
+    // For a storage in Git, `--endpoint` is only its address from this machine.
+    if args.bucket.is_none() {
+        propose_flags = propose_flags.without(&["--endpoint"]);
+    }
+
+    KeyRequest {
+        action: if args.revoke { KeyAction::Revoke } else { KeyAction::Provide },
+        storage: select_storage(args),
+        clusters: args.cluster.clone(),
+        key_file: args.credentials.clone(),
+        admin_key_file: args.admin_credentials.clone(),
+        lifetime_days: args.expires,
+        endpoint: args.endpoint.clone(),
+        ca_file: args.ca_file.clone(),
+        timeout: Duration::from_secs(args.timeout),
+        contexts: args.context.clone(),
+        kubeconfig: args.kubeconfig.clone(),
+        reads_current_keys: args.read_secrets,
+        repository: RepositoryOptions { path: args.repo.clone(), base: args.base.clone() },
+        provide_flags: repeat_flags(Subcommand::Key, args).without(&["--revoke"]),
+        propose_flags,
+    }
+}
+
+fn select_storage(args: &KeyArgs) -> KeyStorage {
+    let Some(name) = args.to.clone() else { return KeyStorage::Existing(args.storage.clone()) };
+    let (Some(endpoint), Some(bucket)) = (&args.endpoint, &args.bucket) else {
+        return KeyStorage::ConfiguredTarget(name);
+    };
+
+    let endpoint = endpoint.trim_end_matches('/');
+    let url = match &args.prefix {
+        Some(prefix) => format!("{endpoint}/{bucket}/{prefix}"),
+        None => format!("{endpoint}/{bucket}"),
+    };
+    KeyStorage::NewTarget { name, url, region: args.region.as_deref().unwrap_or(DEFAULT_REGION).to_owned() }
+}

@@ -1,0 +1,247 @@
+//! Plans the copying of backups and binlogs to another S3 storage. The plan is rendered as an rclone script.
+//!
+//! Each source storage gets its own folder on the target, which neither the operator nor the binlog collector reads.
+//! Anything that cannot be copied is listed with the reason.
+
+use super::{BackupsRequest, target};
+use crate::backups::{HeldBackup, recorded_storage};
+use crate::failure::refused;
+use crate::model::backup::{Backup, Storage};
+use crate::model::name::object_name;
+use crate::model::observed::ClusterState;
+use crate::model::target::{SecretKey, prefix};
+use crate::render::copy::{BackupCopy, BinlogCopy, Copies, Destinations, Remote, Source, pitr, restore};
+use crate::s3::{Place, Style, Trust, Unasked};
+use crate::suggestion::{Hint, placeholder};
+use crate::verify::Destination;
+use crate::workflow::live_cluster::LiveCluster;
+
+struct CopyPlanner<'a> {
+    namespace: &'a str,
+    cluster_name: &'a str,
+    target: Storage,
+    /// `BUCKET/PREFIX/copies/NAMESPACE/CLUSTER`, which clusters with the same name share.
+    folder: String,
+    /// The subfolder of this cluster.
+    instance: String,
+    /// The context and the API server, for a comment in each manifest.
+    server: String,
+    copies: Copies,
+}
+
+/// Plans the copies of the `retained` backups, and of the binlogs, to the storage or target `target_name`.
+///
+/// # Errors
+/// Refuses a target that cannot take copies, and a run that would copy nothing.
+pub(super) fn plan_copies(
+    request: &BackupsRequest,
+    live: &LiveCluster,
+    state: &ClusterState,
+    spec: &Backup,
+    retained: &[HeldBackup],
+    target_name: &str,
+) -> anyhow::Result<Copies> {
+    let namespace = state.meta.namespace.as_str();
+    let cluster_name = state.meta.name.as_str();
+    let target = target::find(&request.repository, live, spec, target_name)?;
+    let unusable = |reason: String| {
+        refused(format!("`{target_name}` cannot take copies: {reason}"))
+            .hint(Hint::flag("--copy-to", placeholder("NAME")))
+    };
+    let remote = rclone_remote("TO", &target).map_err(unusable)?;
+
+    let folder = format!("{}/copies/{namespace}/{cluster_name}", storage_folder(&target));
+    let copies_location = format!("{}/{folder}/", target.endpoint());
+    let binlog_location =
+        spec.pitr.storage.as_deref().and_then(|name| spec.storages.get(name)).and_then(Storage::place);
+    if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location)) {
+        return Err(unusable(format!("the binlog collector writes below `{folder}`, where copies go")).into());
+    }
+
+    let instance = instance_id(live, state);
+    // The script may run in another directory.
+    let kubeconfig = request.access.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
+    let copies = Copies {
+        cluster: format!("{namespace}/{cluster_name}"),
+        target: target_name.to_owned(),
+        namespace: namespace.to_owned(),
+        context: live.client.context().unwrap_or_default().to_owned(),
+        restores: format!("restores/{namespace}/{cluster_name}/{instance}"),
+        kubeconfig: kubeconfig.map(|file| file.to_string_lossy().into_owned()).unwrap_or_default(),
+        left_out: Vec::new(),
+        remotes: vec![remote],
+        backups: Vec::new(),
+        binlogs: Vec::new(),
+    };
+    let mut planner =
+        CopyPlanner { namespace, cluster_name, target, folder, instance, server: live.client.describe(), copies };
+    for entry in retained {
+        if planner.is_source(&request.storages, &recorded_storage(&entry.backup, spec)) {
+            planner.add_backup(entry, spec)?;
+        }
+    }
+    for storage in spec.storages.values().filter(|storage| storage.kind() == "s3") {
+        if planner.is_source(&request.storages, storage) {
+            planner.add_binlogs(storage, spec)?;
+        }
+    }
+    if planner.copies.backups.is_empty() && planner.copies.binlogs.is_empty() {
+        let reason = planner.copies.left_out.first().map(|reason| format!(": {reason}")).unwrap_or_default();
+        return Err(refused(format!("there is nothing to copy to `{target_name}`{reason}"))
+            .hint(Hint::flag("--storage", placeholder("NAME")))
+            .into());
+    }
+    Ok(planner.copies)
+}
+
+/// Returns a folder name that distinguishes a cluster from those with the same name on other API servers.
+///
+/// Context names differ between machines, and in-cluster endpoints repeat between sites. The UID does neither.
+fn instance_id(live: &LiveCluster, state: &ClusterState) -> String {
+    object_name("UID", &state.meta.uid)
+        .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
+}
+
+fn storage_folder(storage: &Storage) -> String {
+    let (bucket, path) = storage.bucket_and_prefix();
+    join_bucket(&bucket, &path)
+}
+
+pub(super) fn join_bucket(bucket: &str, path: &str) -> String {
+    if path.is_empty() { bucket.to_owned() } else { format!("{bucket}/{path}") }
+}
+
+/// Splits the destination of a Backup into its folder and the name with which its objects start.
+fn split_destination(destination: &str) -> Result<(String, String), String> {
+    let destination = Destination::parse(destination).ok_or("its location is not in a bucket")?;
+    let (path, name) = destination.path.rsplit_once('/').unwrap_or(("", &destination.path));
+
+    // Both become rclone patterns, so they must not contain special characters.
+    prefix(path).map_err(|failure| failure.fact)?;
+    prefix(&name.replace(':', "-")).map_err(|failure| failure.fact)?;
+    Ok((join_bucket(&destination.bucket, path), name.to_owned()))
+}
+
+impl CopyPlanner<'_> {
+    /// Returns whether to copy from a storage. Without `requested` names, all storages on other servers are copied.
+    fn is_source(&self, requested: &[String], storage: &Storage) -> bool {
+        if storage.name == self.target.name {
+            false
+        } else if requested.is_empty() {
+            storage.endpoint() != self.target.endpoint()
+        } else {
+            requested.contains(&storage.name)
+        }
+    }
+
+    /// Adds a backup to the plan, or records why it cannot be copied.
+    fn add_backup(&mut self, retained: &HeldBackup, spec: &Backup) -> anyhow::Result<()> {
+        let backup = &retained.backup;
+        let name = &backup.meta.name;
+        if !retained.is_restorable() {
+            let state =
+                if backup.meta.deleted.is_some() { "being deleted".to_owned() } else { backup.state.to_string() };
+            self.copies.left_out.push(format!("Backup `{name}` is {state}"));
+            return Ok(());
+        }
+        let remote = self.add_remote(&recorded_storage(backup, spec));
+        match (remote, split_destination(&backup.destination)) {
+            (Ok(remote), Ok((from, object_prefix))) => self.copies.backups.push(BackupCopy {
+                backup: name.clone(),
+                uid: backup.meta.uid.clone(),
+                remote,
+                from,
+                to: self.destinations(&backup.storage, |source| {
+                    restore((self.namespace, self.cluster_name), name, (source, &object_prefix))
+                })?,
+                name: object_prefix,
+            }),
+            (Err(reason), _) | (_, Err(reason)) => self.copies.left_out.push(format!("Backup `{name}`: {reason}")),
+        }
+        Ok(())
+    }
+
+    /// Adds any binlogs on a storage to the plan, or records why they cannot be copied.
+    fn add_binlogs(&mut self, storage: &Storage, spec: &Backup) -> anyhow::Result<()> {
+        if spec.pitr_on() == Some(&storage.name) {
+            let message = format!("binlogs on `{}`: they are still collected there", storage.name);
+            self.copies.left_out.push(message);
+            return Ok(());
+        }
+        match self.add_remote(storage) {
+            Ok(remote) => {
+                let from = storage_folder(storage);
+                let to = self.destinations(&storage.name, |source| pitr(&storage.name, source))?;
+                self.copies.binlogs.push(BinlogCopy { storage: storage.name.clone(), remote, from, to });
+            }
+            Err(reason) => self.copies.left_out.push(format!("binlogs on `{}`: {reason}", storage.name)),
+        }
+        Ok(())
+    }
+
+    /// Returns the name of a storage's rclone remote, which is added if it is new.
+    fn add_remote(&mut self, storage: &Storage) -> Result<String, String> {
+        prefix(&storage.name).map_err(|failure| failure.fact)?;
+        let unnamed = rclone_remote("", storage)?;
+
+        // The first remote is the target.
+        let remotes = &mut self.copies.remotes;
+        for existing in &remotes[1..] {
+            let candidate = Remote { name: existing.name.clone(), ..unnamed.clone() };
+            if candidate == *existing {
+                return Ok(candidate.name);
+            }
+        }
+
+        let name = format!("FROM_{}", remotes.len());
+        remotes.push(Remote { name: name.clone(), ..unnamed });
+        Ok(name)
+    }
+
+    /// Returns the folders for the copies of a storage, each with the manifest that `render` makes for it.
+    fn destinations(
+        &self,
+        storage: &str,
+        render: impl Fn(&Source) -> anyhow::Result<String>,
+    ) -> anyhow::Result<Destinations> {
+        let folder = format!("{}/{}/{storage}", self.folder, self.instance);
+        let legacy_folder = format!("{}/{storage}", self.folder);
+
+        Ok(Destinations {
+            manifest: render(&self.restore_source(&folder))?,
+            legacy_manifest: render(&self.restore_source(&legacy_folder))?,
+            folder,
+            legacy_folder,
+        })
+    }
+
+    /// Returns the storage settings with which a restore reads a folder on the target.
+    fn restore_source(&self, folder: &str) -> Source {
+        let mut s3 = self.target.value["s3"].as_object().cloned().unwrap_or_default();
+        s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
+        s3.insert("bucket".to_owned(), folder.into());
+        Source { server: self.server.clone(), verifies_tls: self.target.verifies_tls(), s3 }
+    }
+}
+
+/// Converts a storage into an rclone remote. The error says why that is not possible.
+fn rclone_remote(name: &str, storage: &Storage) -> Result<Remote, String> {
+    let location = Place::of(storage).map_err(|error| match error {
+        Unasked::Kind(kind) => format!("it is on a storage of type `{kind}`"),
+        Unasked::Setting(reason) => reason,
+    })?;
+    let secret = storage.credentials_secret().map(|name| object_name("Secret", name)).transpose();
+    let ca = match &location.trust {
+        Trust::Unread { secret, key } => Some(SecretKey::new(secret, key).map_err(|failure| failure.fact)?),
+        Trust::Machine | Trust::Bundle(_) | Trust::Any => None,
+    };
+    Ok(Remote {
+        name: name.to_owned(),
+        provider: if location.style == Style::Host { "AWS" } else { "Other" },
+        endpoint: location.endpoint.url().to_owned(),
+        region: location.region,
+        secret: secret.map_err(|failure| failure.fact)?.unwrap_or_default(),
+        ca,
+        trusts_any: location.trust == Trust::Any,
+    })
+}

@@ -1,0 +1,189 @@
+//! Lists the Backups of a live cluster and how long each is retained, or generates a script that copies them.
+//!
+//! This workflow only reads: the cluster and, if it may use the keys in the cluster's Secrets, the storages.
+
+mod copy;
+mod target;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+
+use jiff::Timestamp;
+
+use crate::backups::{HeldBackup, held, recorded_storage};
+use crate::failure::{Failure, outside, refused};
+use crate::kubernetes::Access;
+use crate::model::backup::Backup;
+use crate::model::live::Trouble;
+use crate::model::name::nearest;
+use crate::model::version::Version;
+use crate::report::{BackupsReport, HeldLine, StorageLine};
+use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand};
+use crate::verify::Destination;
+use crate::workflow::live_cluster::{LiveCluster, Selector};
+use crate::workflow::stored_objects::{Lister, count};
+use crate::workflow::{RepositoryOptions, cluster_lookup};
+
+pub(crate) struct BackupsRequest {
+    /// `None` selects the only cluster.
+    pub(crate) cluster: Option<String>,
+    /// Limits the report or the script to these storages, unless it is empty.
+    pub(crate) storages: Vec<String>,
+    /// The storage or target for which to generate a copy script.
+    pub(crate) copy_to: Option<String>,
+    /// Whether to measure the size of each backup, with the keys in the cluster's Secrets.
+    pub(crate) reads_secrets: bool,
+    pub(crate) access: Access,
+    pub(crate) repository: RepositoryOptions,
+}
+
+pub(crate) struct BackupsOutcome {
+    pub(crate) report: BackupsReport,
+    /// Remarks for the user, such as the backups that the script does not copy.
+    pub(crate) notes: Vec<String>,
+    /// Set if a storage could not be listed.
+    pub(crate) failure: Option<Failure>,
+}
+
+pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<BackupsOutcome> {
+    let selector = Selector {
+        repo: &request.repository.path,
+        base: request.repository.base.as_deref(),
+        names: request.cluster.as_slice(),
+        access: request.access.clone(),
+    };
+    let live = selector.connect()?;
+    let LiveCluster { client, namespace, name, .. } = &live;
+    let (state, backups) = cluster_lookup::read(client, namespace, name)?
+        .ok_or_else(|| cluster_lookup::absent(client, namespace, name))?;
+    let spec = state.backup()?;
+
+    let operator = live.id.as_ref().and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
+    let mut retained = held(&state, &backups, operator.map(Version::parse).transpose()?, now)?;
+    if !request.storages.is_empty() {
+        check_storage_names(&request.storages, &spec, &retained)?;
+        retained.retain(|entry| request.storages.contains(&entry.backup.storage));
+    }
+
+    let mut notes = Vec::from_iter(live.identity_note.clone());
+    let mut script = None;
+    let mut sizes = BackupSizes::default();
+    if let Some(target) = &request.copy_to {
+        let copies = copy::plan_copies(request, &live, &state, &spec, &retained, target)?;
+        notes.extend(copies.left_out.iter().map(|reason| format!("not copied: {reason}")));
+        script = Some(crate::render::copy::script(&copies)?);
+    } else if request.reads_secrets {
+        sizes = measure_sizes(&live, &retained, &spec, now);
+    }
+
+    let storages: BTreeSet<&str> = retained.iter().map(|entry| entry.backup.storage.as_str()).collect();
+    let report = BackupsReport {
+        cluster: format!("{namespace}/{name}"),
+        live: client.describe(),
+        at: now,
+        storages: storages.into_iter().map(|name| StorageLine::of(name, spec.uses(name), &retained)).collect(),
+        backups: retained
+            .iter()
+            .map(|entry| HeldLine::of(entry, sizes.bytes.get(&entry.backup.meta.name).copied()))
+            .collect(),
+        next: suggest_copy(request, &live, &retained, &spec).map(Into::into),
+        trouble: sizes.errors.values().map(|error| error.fact.clone()).collect(),
+        script,
+    };
+    let failure = sizes.errors.into_values().next().map(|error| Failure {
+        hint: error.hint,
+        ..outside(format!("failed to list the objects of backups: {}", error.fact))
+    });
+    Ok(BackupsOutcome { report, notes, failure })
+}
+
+/// Refuses a storage that neither the cluster nor a Backup names.
+fn check_storage_names(requested: &[String], spec: &Backup, retained: &[HeldBackup]) -> Result<(), Failure> {
+    let mut names: BTreeSet<&str> = spec.storages.keys().map(String::as_str).collect();
+    names.extend(retained.iter().map(|entry| entry.backup.storage.as_str()));
+    let Some(unknown) = requested.iter().find(|name| !names.contains(name.as_str())) else { return Ok(()) };
+
+    let listed = names.iter().copied().collect::<Vec<_>>().join("`, `");
+    let message = format!("neither the cluster nor a Backup has storage `{}`, only `{listed}`", unknown.escape_debug());
+    let suggestion = nearest(unknown, names.iter().copied()).or(names.first().copied());
+    Err(refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(suggestion, "NAME"))))
+}
+
+#[derive(Default)]
+struct BackupSizes {
+    /// The sizes by the name of the Backup.
+    bytes: BTreeMap<String, u64>,
+    /// The errors by the name of the storage.
+    errors: BTreeMap<String, Trouble>,
+}
+
+/// Adds up the S3 objects of each backup. A storage is not contacted again after its first error.
+fn measure_sizes(live: &LiveCluster, retained: &[HeldBackup], spec: &Backup, now: Timestamp) -> BackupSizes {
+    let lister = Lister {
+        cluster: &live.client,
+        namespace: &live.namespace,
+        reads_secrets: true,
+        keys: None,
+        environment: None,
+        pem: None,
+        hint: Hint::switch("--read-secrets"),
+        now,
+    };
+
+    let mut sizes = BackupSizes::default();
+    for HeldBackup { backup, .. } in retained {
+        if sizes.errors.contains_key(&backup.storage) {
+            continue;
+        }
+        let Some(destination) = Destination::parse(&backup.destination) else { continue };
+
+        match lister.list(&recorded_storage(backup, spec), &destination.path) {
+            Ok(objects) => {
+                sizes.bytes.insert(backup.meta.name.clone(), count(&objects, &destination.path).bytes);
+            }
+            Err(mut error) => {
+                error.fact = format!("`{}`: {}", backup.storage, error.fact);
+                sizes.errors.insert(backup.storage.clone(), error);
+            }
+        }
+    }
+    sizes
+}
+
+/// Suggests copying the restorable backups from the storages that the cluster no longer writes to.
+fn suggest_copy(
+    request: &BackupsRequest,
+    live: &LiveCluster,
+    retained: &[HeldBackup],
+    spec: &Backup,
+) -> Option<SuggestedCommand> {
+    let unused_storages: BTreeSet<&str> = retained
+        .iter()
+        .filter(|entry| entry.is_restorable() && !spec.uses(&entry.backup.storage))
+        .map(|entry| entry.backup.storage.as_str())
+        .collect();
+    if unused_storages.is_empty() || request.copy_to.is_some() {
+        return None;
+    }
+
+    let name = live.qualified_name().unwrap_or_else(|| format!("{}/{}", live.namespace, live.name));
+    let mut command =
+        request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Backups).flag("--cluster", name));
+    for storage in unused_storages {
+        command = command.flag("--storage", storage);
+    }
+
+    let target = spec
+        .schedules
+        .iter()
+        .filter_map(|schedule| spec.storages.get(&schedule.storage))
+        .find(|storage| storage.kind() == "s3");
+    let access = &request.access;
+    let context = if access.is_named() { access.context.as_deref() } else { live.client.context() };
+    Some(
+        command
+            .flag("--copy-to", ArgumentValue::known_or(target.map(|storage| &storage.name), "TARGET"))
+            .optional_flag("--context", context)
+            .optional_flag("--kubeconfig", access.kubeconfig.as_deref().map(Path::display)),
+    )
+}

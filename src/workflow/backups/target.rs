@@ -1,0 +1,88 @@
+//! Resolves the destination of `--copy-to`: a storage of the cluster, or else a target in `leeward.yaml`.
+
+use super::copy::join_bucket;
+use crate::failure::{Failure, refused};
+use crate::git::Repository;
+use crate::model::backup::{Backup, Storage};
+use crate::model::config::Config;
+use crate::model::name::nearest;
+use crate::model::target::Target;
+use crate::model::target_entry::WrittenAs;
+use crate::suggestion::{ArgumentValue, Hint, placeholder};
+use crate::workflow::RepositoryOptions;
+use crate::workflow::live_cluster::LiveCluster;
+use crate::workflow::recovery::config_in;
+
+/// Returns the storage that `--copy-to` names.
+///
+/// # Errors
+/// Refuses an unknown name, and a storage that is not on S3.
+pub(super) fn find(
+    options: &RepositoryOptions,
+    live: &LiveCluster,
+    spec: &Backup,
+    target_name: &str,
+) -> anyhow::Result<Storage> {
+    let not_s3 = || {
+        refused(format!("`{target_name}` is not on S3, and copies need S3"))
+            .hint(Hint::flag("--copy-to", placeholder("NAME")))
+    };
+    if let Some(storage) = spec.storages.get(target_name) {
+        return if storage.kind() == "s3" { Ok(storage.clone()) } else { Err(not_s3().into()) };
+    }
+    // Outside a repository, only the cluster's storages are available.
+    let config = if Repository::is_around(&options.path) {
+        let repository = Repository::open(&options.path)?;
+        let base = repository.base(options.base.as_deref())?;
+        config_in(&repository.tree(&base.commit)?)?.unwrap_or_default()
+    } else {
+        Config::default()
+    };
+    match find_configured_target(&config, live, target_name)? {
+        Some(Target::S3(target)) => {
+            let path = join_bucket(&target.bucket, &target.prefix);
+            Ok(Storage { name: target_name.to_owned(), value: target.entry(&path) })
+        }
+        Some(_) => Err(not_s3().into()),
+        None => {
+            let known: Vec<&str> = spec.storages.keys().chain(config.targets.keys()).map(String::as_str).collect();
+            let message = format!(
+                "neither the cluster nor leeward.yaml has a storage `{}` (known: `{}`)",
+                target_name.escape_debug(),
+                known.join("`, `")
+            );
+            let suggestion = nearest(target_name, known.iter().copied()).or(known.first().copied());
+            Err(refused(message).hint(Hint::flag("--copy-to", ArgumentValue::known_or(suggestion, "NAME"))).into())
+        }
+    }
+}
+
+/// Looks up a target in `leeward.yaml`, where a cluster's entry overrides the global one. If the cluster's root is
+/// unknown, the entries of all clusters with its name have to agree.
+fn find_configured_target(config: &Config, live: &LiveCluster, target_name: &str) -> Result<Option<Target>, Failure> {
+    if let Some(id) = &live.id {
+        let overrides = config.cluster(id).and_then(|entry| entry.targets.get(target_name));
+        return overrides
+            .or(config.targets.get(target_name))
+            .map(|entry| entry.target(target_name, WrittenAs::Fields))
+            .transpose();
+    }
+
+    let LiveCluster { namespace, name, .. } = live;
+    let matches_cluster = |key: &str| {
+        let without_root = key.rsplit(':').next().unwrap_or_default();
+        without_root == name || without_root == format!("{namespace}/{name}")
+    };
+    let overrides =
+        config.clusters.iter().filter(|(key, entry)| matches_cluster(key) && entry.targets.contains_key(target_name));
+    let mut overrides = overrides.map(|(key, entry)| (key, &entry.targets[target_name]));
+    let Some((first, entry)) = overrides.next() else {
+        return config.targets.get(target_name).map(|entry| entry.target(target_name, WrittenAs::Fields)).transpose();
+    };
+    if let Some((other, _)) = overrides.find(|(_, other)| *other != entry) {
+        let message =
+            format!("leeward.yaml has two different targets `{target_name}` for this cluster: `{first}` and `{other}`");
+        return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
+    }
+    entry.target(target_name, WrittenAs::Fields).map(Some)
+}

@@ -1,0 +1,150 @@
+//! Tests a key in every S3 folder that it needs, and repairs the policy of a key that leeward generated.
+
+use super::extra_folders::{FolderPurpose, RequiredFolder};
+use super::{KeyAction, KeyContext};
+use crate::failure::outside;
+use crate::s3::{Keys, Place, Proof, list, policy, prove};
+
+/// The error code for a bucket that does not exist.
+pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
+
+/// The result of testing a key in one folder.
+pub(super) struct FolderTest {
+    pub(super) folder: RequiredFolder,
+    pub(super) result: Proof,
+}
+
+impl FolderTest {
+    pub(super) fn has_passed(&self) -> bool {
+        self.result.calls.iter().all(|call| call.answer == Ok(Ok(())))
+    }
+
+    /// Returns whether any call failed with this S3 error code.
+    pub(super) fn has_code(&self, code: &str) -> bool {
+        self.result.calls.iter().any(|call| call.code() == Some(code))
+    }
+
+    fn is_refused(&self) -> bool {
+        self.result.calls.iter().any(|call| call.code().is_some())
+    }
+
+    /// Returns whether nothing but `HeadBucket` is refused. An older MinIO needs a wider policy for that call.
+    fn lacks_only_head(&self) -> bool {
+        self.is_refused()
+            && self.result.calls.iter().all(|call| call.code().is_none() || call.operation == "HeadBucket")
+    }
+}
+
+impl KeyContext<'_> {
+    /// Returns the folders of the storages, then all others.
+    pub(super) fn list_folders(&self) -> Vec<RequiredFolder> {
+        let storages = self
+            .scope
+            .locations
+            .iter()
+            .map(|location| RequiredFolder { location: location.clone(), purpose: FolderPurpose::Storage });
+        storages.chain(self.extra_folders.folders.values().cloned()).collect()
+    }
+
+    /// Tests a key. A missing bucket matters only if a storage writes to it.
+    pub(super) fn test_key(&self, keys: &Keys) -> anyhow::Result<Vec<FolderTest>> {
+        let mut tests = self.test_folders(self.list_folders(), keys)?;
+        tests.retain(|test| test.folder.purpose == FolderPurpose::Storage || !test.has_code(MISSING_BUCKET));
+        Ok(tests)
+    }
+
+    /// Grants a generated key the permissions that it lacks, and updates `tests`. Returns notes for the user.
+    pub(super) fn repair_policy(&self, keys: &Keys, tests: &mut Vec<FolderTest>) -> anyhow::Result<Vec<String>> {
+        let storages = || tests.iter().filter(|test| test.folder.purpose == FolderPurpose::Storage);
+        let mut notes = Vec::new();
+
+        // No backup can use such a key yet, so replacing its policy takes nothing away.
+        let is_unusable = storages().any(FolderTest::lacks_only_head)
+            && storages().all(|test| test.lacks_only_head() || !test.is_refused());
+        if is_unusable {
+            let wider = policy(&list_locations(&self.list_folders()), true);
+            match self.connect_admin().and_then(|admin| admin.allow(keys, &wider)) {
+                Ok(()) => *tests = self.test_key(keys)?,
+                Err(error) => notes.push(format!("the policy of the key could not be changed: {}", error.fact)),
+            }
+            return Ok(notes);
+        }
+
+        // A key that fails on the storages may be meant for something else.
+        if !storages().all(FolderTest::has_passed) {
+            return Ok(notes);
+        }
+
+        // Add the missing folders. If only `HeadBucket` still fails, use the wider policy for older servers.
+        for is_old_server in [false, true] {
+            let needs_rights = |test: &&FolderTest| test.is_refused() && test.lacks_only_head() == is_old_server;
+            let missing: Vec<Place> =
+                tests.iter().filter(needs_rights).map(|test| test.folder.location.clone()).collect();
+            if missing.is_empty() {
+                continue;
+            }
+
+            if let Err(error) =
+                self.connect_admin().and_then(|admin| admin.extend_policy(keys, &policy(&missing, is_old_server)))
+            {
+                notes.push(format!("the policy of the key could not be changed: {}", error.fact));
+                break;
+            }
+            let paths: Vec<String> = missing.iter().map(Place::path).collect();
+            notes.push(format!("added `{}` to the policy of the key", paths.join("`, `")));
+            *tests = self.test_key(keys)?;
+        }
+
+        notes.dedup();
+        Ok(notes)
+    }
+
+    /// Removes the failed tests of folders for copies that are not needed, and returns a warning for each.
+    pub(super) fn drop_unneeded_copy_folders(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
+        let mut warnings = Vec::new();
+        tests.retain(|test| {
+            if test.folder.purpose != FolderPurpose::Copies || !test.is_refused() || test.result.left.is_some() {
+                return true;
+            }
+
+            // Only the old key can read the copies, so `--revoke` has to be sure that there are none.
+            let is_needed = self.has_objects(&test.folder).unwrap_or(self.request.action == KeyAction::Revoke);
+            if !is_needed {
+                warnings.push(format!(
+                    "the key does not work in {}, where copies of backups go",
+                    test.folder.location.path()
+                ));
+            }
+            is_needed
+        });
+        warnings
+    }
+
+    /// Returns whether a folder holds objects, if the admin credentials can tell.
+    fn has_objects(&self, folder: &RequiredFolder) -> Option<bool> {
+        let admin = self.admin_keys.as_ref()?;
+        if let Ok(objects) =
+            list(&folder.location, admin, &format!("{}/", folder.location.prefix), (self.request.timeout, self.now))
+        {
+            return Some(!objects.is_empty());
+        }
+
+        let test = self.test_folders(vec![folder.clone()], admin).ok()?.pop()?;
+        test.has_code(MISSING_BUCKET).then_some(false)
+    }
+
+    fn test_folders(&self, folders: Vec<RequiredFolder>, keys: &Keys) -> anyhow::Result<Vec<FolderTest>> {
+        let random = getrandom::u64().map_err(|error| outside(format!("no random bytes: {error}")))?;
+        let results = prove(
+            &list_locations(&folders),
+            keys,
+            &format!("leeward-probe-{random:016x}"),
+            (self.request.timeout, self.now),
+        )?;
+        Ok(folders.into_iter().zip(results).map(|(folder, result)| FolderTest { folder, result }).collect())
+    }
+}
+
+pub(super) fn list_locations(folders: &[RequiredFolder]) -> Vec<Place> {
+    folders.iter().map(|folder| folder.location.clone()).collect()
+}

@@ -1,0 +1,136 @@
+//! Reads and writes the key file (`--credentials`): `NAME=VALUE` lines with the new key, its expiry date and the old
+//! access keys that it replaces.
+//!
+//! The file is created with mode 0600, and never in a location where Git could commit it.
+
+use std::fs::OpenOptions;
+use std::io::Write as _;
+use std::os::unix::fs::OpenOptionsExt as _;
+use std::path::Path;
+
+use anyhow::Context as _;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use jiff::civil::Date;
+use secrecy::{ExposeSecret as _, SecretString};
+
+use crate::failure::{outside, refused};
+use crate::git::Repository;
+use crate::s3::Keys;
+use crate::suggestion::{Hint, placeholder, quoted};
+use crate::workflow::files;
+
+pub(super) const OLD_KEY_VARIABLE: &str = "OLD_ACCESS_KEY_ID";
+const EXPIRY_VARIABLE: &str = "KEY_EXPIRES";
+const GENERATED_KEY_PREFIX: &str = "leeward";
+const MAX_FILE_BYTES: u64 = 4 << 20;
+
+/// Reads the new key. Returns `None` if the file is missing, or empty as after an interrupted run.
+///
+/// # Errors
+/// Refuses a file without a key.
+pub(super) fn read(path: &Path) -> anyhow::Result<Option<Keys>> {
+    match path.symlink_metadata() {
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Ok(metadata) if metadata.is_file() && metadata.len() == 0 => Ok(None),
+        _ => files::keys(path).map(Some),
+    }
+}
+
+/// Appends old access keys to a file of `NAME=VALUE` lines.
+///
+/// # Errors
+/// Fails if the file cannot be written.
+pub(super) fn append_old_keys(path: &Path, old: &[&SecretString]) -> std::io::Result<()> {
+    let separator = if std::fs::read(path)?.ends_with(b"\n") { "" } else { "\n" };
+    let lines: Vec<String> = old.iter().map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret())).collect();
+
+    let mut file = OpenOptions::new().append(true).open(path)?;
+    file.write_all(format!("{separator}{}", lines.concat()).as_bytes())?;
+    file.sync_all()
+}
+
+/// Returns the old access keys, if there are any. Skips a pipe, which cannot be read twice.
+pub(super) fn recorded_old_keys(path: &Path) -> Vec<SecretString> {
+    if path.is_file() { read_old_keys(path).unwrap_or_default() } else { Vec::new() }
+}
+
+/// Returns whether leeward generated the key.
+pub(super) fn is_generated(keys: &Keys) -> bool {
+    keys.access.expose_secret().starts_with(GENERATED_KEY_PREFIX)
+}
+
+/// Returns the last day on which the key works, if the file records one.
+pub(super) fn read_expiry(path: &Path) -> Option<Date> {
+    if !path.is_file() {
+        return None;
+    }
+    let text = std::fs::read_to_string(path).ok()?;
+    text.lines().find_map(|line| line.strip_prefix(EXPIRY_VARIABLE)?.strip_prefix('=')?.parse().ok())
+}
+
+/// Returns the old access keys that the file names.
+///
+/// # Errors
+/// Refuses a file that names none.
+pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
+    let text = files::text(path, MAX_FILE_BYTES, Hint::flag("--credentials", placeholder("FILE")))
+        .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
+    let old: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
+    if old.is_empty() {
+        let message = format!("`{}` does not say which key is the old one", path.display());
+        return Err(refused(message)
+            .hint(format!("write {OLD_KEY_VARIABLE}=… into {}", quoted(&path.to_string_lossy())))
+            .into());
+    }
+    Ok(old)
+}
+
+fn parse_old_key(line: &str) -> Option<SecretString> {
+    let line = line.trim();
+    let assignment = line.strip_prefix("export ").unwrap_or(line).trim_start();
+    let value = assignment.strip_prefix(OLD_KEY_VARIABLE)?.strip_prefix('=')?;
+
+    // Anything after a space is a comment.
+    let value = value.split_whitespace().next()?.trim_matches(['"', '\'']);
+    (!value.is_empty()).then(|| value.into())
+}
+
+/// Generates a random key and writes it to a new file, together with the old access keys and the expiry date.
+///
+/// # Errors
+/// Refuses a path that Git could commit.
+pub(super) fn generate(path: &Path, old: &[SecretString], expiry: Option<Date>) -> anyhow::Result<Keys> {
+    if let Some(work_tree) = Repository::taking(path) {
+        let name = path.file_name().unwrap_or_default();
+        let safe_path = work_tree.parent().unwrap_or(&work_tree).join(name);
+        let message = format!("`{}` lies in a Git work tree, where its key could be committed", path.display());
+        return Err(refused(message).hint(Hint::flag("--credentials", safe_path.display())).into());
+    }
+    // MinIO accepts up to 20 characters for an access key and 40 for a secret key.
+    let mut random = [0; 38];
+    getrandom::fill(&mut random).map_err(|error| outside(format!("no random bytes: {error}")))?;
+    let (access_bytes, secret_bytes) = random.split_at(8);
+    let hex = access_bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
+
+    let mut lines = vec![
+        format!("AWS_ACCESS_KEY_ID={GENERATED_KEY_PREFIX}{}\n", &hex[..13]),
+        format!("AWS_SECRET_ACCESS_KEY={}\n", URL_SAFE_NO_PAD.encode(secret_bytes)),
+    ];
+    lines.extend(old.iter().map(|key| format!("{OLD_KEY_VARIABLE}={}\n", key.expose_secret())));
+    lines.extend(expiry.map(|day| format!("{EXPIRY_VARIABLE}={day}\n")));
+    let text = lines.concat();
+
+    create_private_file(path, &text).with_context(|| format!("failed to write `{}`", path.display()))?;
+    Keys::of_file(&text, None, format!("of file `{}`", path.display())).map_err(Into::into)
+}
+
+/// Creates a file that only its owner can read. Replaces only an empty file, and leaves no partial one after an error.
+fn create_private_file(path: &Path, text: &str) -> std::io::Result<()> {
+    if path.symlink_metadata().is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0) {
+        std::fs::remove_file(path)?;
+    }
+
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(path)?;
+    file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).inspect_err(|_| drop(std::fs::remove_file(path)))
+}

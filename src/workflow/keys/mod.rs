@@ -1,0 +1,118 @@
+//! Replaces the S3 access key of a backup storage. This takes two runs:
+//!
+//! 1. [`KeyAction::Provide`] creates a key on MinIO or takes the user's, tests it in every folder that backups need, and
+//!    reports the commands that store it in the clusters' Secrets.
+//! 2. [`KeyAction::Revoke`] disables the old key, once no cluster uses it.
+//!
+//! The key file connects the two runs: it holds the new key and names the old ones.
+
+mod access_test;
+mod deliveries;
+mod extra_folders;
+mod git_state;
+mod key_file;
+mod key_file_format;
+mod live;
+mod old_key_checks;
+mod other_clusters;
+mod provide;
+mod report;
+mod request;
+mod revoke;
+mod scope;
+mod secrets;
+mod selection;
+mod sharing;
+mod warnings;
+
+use jiff::Timestamp;
+
+use crate::failure::{Failure, outside, refused};
+use crate::model::live::{Reason, Trouble};
+use crate::report::KeyReport;
+use crate::s3::{Admin, Keys};
+use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
+use crate::workflow::files;
+use extra_folders::ExtraFolders;
+use live::LiveClusters;
+pub(crate) use request::{KeyAction, KeyRequest, KeyStorage};
+use scope::KeyScope;
+use secrets::CurrentKeys;
+
+pub(crate) struct KeyOutcome {
+    pub(crate) report: KeyReport,
+    /// Remarks for the user, for example about the key file or a changed policy.
+    pub(crate) notes: Vec<String>,
+}
+
+/// The request, and everything that both actions read before they contact the storage.
+struct KeyContext<'a> {
+    request: &'a KeyRequest,
+    scope: &'a KeyScope,
+    live: LiveClusters,
+    extra_folders: ExtraFolders,
+    /// Empty unless the request asks for the current keys.
+    current: CurrentKeys,
+    admin_keys: Option<Keys>,
+    now: Timestamp,
+}
+
+pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOutcome> {
+    let (scope, git) = selection::resolve_scope(request)?;
+    let admin_keys = match &request.admin_key_file {
+        Some(file) => Some(files::keys(file)?),
+        None => files::keys_of_minio(),
+    };
+    let new_key = key_file::read(&request.key_file)?;
+
+    let live = match &git {
+        Some(git) => LiveClusters::read(request, git, &scope)?,
+        None => LiveClusters::default(),
+    };
+    let current = if request.reads_current_keys { CurrentKeys::collect(&live) } else { CurrentKeys::default() };
+
+    let mut access_keys = key_file::recorded_old_keys(&request.key_file);
+    access_keys.extend_from_slice(&current.keys);
+    access_keys.extend(new_key.as_ref().map(|keys| keys.access.clone()));
+    let extra_folders = match &git {
+        Some(git) => ExtraFolders::find(git, &scope, &live, &access_keys),
+        None => ExtraFolders::default(),
+    };
+
+    let context = KeyContext { request, scope: &scope, live, extra_folders, current, admin_keys, now };
+    match request.action {
+        KeyAction::Provide => context.provide_key(new_key, git.as_ref()),
+        KeyAction::Revoke => Ok(KeyOutcome { report: context.revoke(new_key, git.as_ref())?, notes: Vec::new() }),
+    }
+}
+
+impl KeyContext<'_> {
+    /// Connects to MinIO's admin API. Fails for other S3 servers.
+    fn connect_admin(&self) -> Result<Admin<'_>, Trouble> {
+        let Some(keys) = &self.admin_keys else {
+            return Err(Trouble::new(Reason::NotAsked, "no admin credentials were given")
+                .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
+        };
+        Admin::of(&self.scope.locations[0], keys, (self.request.timeout, self.now))
+    }
+
+    /// Converts an error of the storage server into a failure with advice.
+    fn storage_failure(&self, error: Trouble) -> Failure {
+        let file = self.request.key_file.display();
+        match error.reason {
+            // The server has no admin API that leeward supports.
+            Reason::NotModelled => {
+                let hint =
+                    format!("make a key there, and write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… into {file}");
+                refused(format!("`{}`: {}", self.scope.name, error.fact)).hint(hint)
+            }
+            Reason::Conflict => refused(error.fact).hint(SuggestedCommand::program("rm").operand(file)),
+            _ => Failure { hint: error.hint, ..outside(error.fact) },
+        }
+    }
+
+    /// Returns the command that creates or tests the key again.
+    fn provide_command(&self) -> SuggestedCommand {
+        SuggestedCommand::leeward(Subcommand::Key).append(&self.request.provide_flags)
+    }
+}

@@ -1,0 +1,160 @@
+//! Checks that no Secret, running Backup or binlog collector still uses an old key, before that key is revoked.
+//!
+//! A cluster or Secret that could not be read may use any key, so it fails the check.
+
+use std::path::Path;
+
+use jiff::Timestamp;
+use secrecy::SecretString;
+use serde_json::Value;
+
+use super::KeyContext;
+use super::git_state::GitState;
+use super::live::DeployedCluster;
+use super::scope::ScopedCluster;
+use super::secrets::{contains_key, has_altered_key};
+use crate::discovery::SecretLookup;
+use crate::failure::{Failure, outside, refused};
+use crate::kubernetes::Listing;
+use crate::model::live::Trouble;
+use crate::model::observed::PodState;
+use crate::s3::Keys;
+use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
+
+/// The container that collects binlogs.
+const COLLECTOR_CONTAINER: &str = "pitr";
+
+impl KeyContext<'_> {
+    /// Checks that no cluster uses an old key, and returns the Secrets that were read.
+    ///
+    /// # Errors
+    /// Refuses if a Secret, an unfinished Backup or the binlog collector has the old key, or may have it.
+    pub(super) fn check_clusters(&self, old_keys: &[SecretString], new_key: &Keys) -> Result<Vec<String>, Failure> {
+        if let Some(reason) = self.scope.unchecked.first() {
+            let failure = refused(format!("a cluster that Git has may still use the old key: {reason}"));
+            return Err(failure.hint("check that cluster yourself, and disable the key with mc"));
+        }
+
+        let mut checked = Vec::new();
+        for ScopedCluster { cluster, name: cluster_name, .. } in &self.scope.clusters {
+            if let Some(reason) = self.live.unread.get(&cluster.id) {
+                let message = format!("{cluster_name} may still use the old key: {}", reason.fact);
+                return Err(Failure { fact: message, ..reason.clone() });
+            }
+
+            for live in self.live.found.get(&cluster.id).into_iter().flatten() {
+                self.check_secrets(live, old_keys, new_key)?;
+                self.check_backups(live)?;
+                self.check_collector(live)?;
+                checked.extend(live.secrets.keys().map(|name| format!("{}/{name}", live.state.meta.namespace)));
+            }
+        }
+        Ok(checked)
+    }
+
+    /// Refuses if the controller would put an old key back. Encrypted values cannot be checked.
+    pub(super) fn check_git_secrets(&self, git: &GitState, old_keys: &[SecretString]) -> Result<(), Failure> {
+        for (cluster, name) in self.scope.secrets() {
+            if let SecretLookup::Found(source) = git.sources.find(&cluster.id, name)
+                && contains_key(&source.object.value, old_keys)
+            {
+                let message = format!("`{}` still has the old key, and the next sync would restore it", source.file);
+                return Err(refused(message).hint(format!("replace Secret `{name}` in Git, and merge that first")));
+            }
+        }
+        Ok(())
+    }
+
+    fn check_secrets(
+        &self,
+        cluster: &DeployedCluster,
+        old_keys: &[SecretString],
+        new_key: &Keys,
+    ) -> Result<(), Failure> {
+        let namespace = &cluster.state.meta.namespace;
+        for (name, secret) in &cluster.secrets {
+            let secret = secret.as_ref().map_err(|error| {
+                let message = format!("a Secret in `{namespace}` may still have the old key: {}", error.fact);
+                Failure { hint: error.hint.clone(), ..refused(message) }
+            })?;
+
+            let problem = if contains_key(secret, old_keys) {
+                "still has the old key"
+            } else if cluster.rotated_secrets.contains(name) && has_altered_key(secret, new_key) {
+                "has the new access key, but not exactly the key that was tested,"
+            } else {
+                continue;
+            };
+
+            let failure = refused(format!("Secret `{namespace}/{name}` {problem} in {}", cluster.client.describe()));
+            return Err(if cluster.rotated_secrets.contains(name) {
+                failure.hint(self.provide_command())
+            } else {
+                failure.hint("put a new key into that Secret too")
+            });
+        }
+        Ok(())
+    }
+
+    fn check_backups(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
+        let running = cluster.backups.iter().find(|backup| !backup.state.is_over() && backup.meta.deleted.is_none());
+        let Some(backup) = running else { return Ok(()) };
+        let meta = &cluster.state.meta;
+
+        let hint = SuggestedCommand::leeward(Subcommand::Backups)
+            .flag("--cluster", format!("{}/{}", meta.namespace, meta.name))
+            .append(&self.access_flags(cluster));
+
+        let message =
+            format!("Backup `{}/{}` is not finished, and may use the old key", meta.namespace, backup.meta.name);
+        Err(refused(message).hint(hint))
+    }
+
+    /// Refuses while the binlog collector is older than its Secret, which it reads only at its start.
+    fn check_collector(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
+        let secret_name = cluster.spec.pitr_on().and_then(|name| cluster.spec.storages.get(name)?.credentials_secret());
+        let Some(Ok(secret)) = secret_name.and_then(|name| cluster.secrets.get(name)) else { return Ok(()) };
+        let namespace = &cluster.state.meta.namespace;
+        let name = &cluster.state.meta.name;
+
+        let selector = Some(format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}"));
+        let listing = Listing { selector, ..Listing::within(("", "v1", "Pod"), namespace) };
+        let pods = cluster
+            .client
+            .list(&listing)
+            .map_err(|error: Trouble| Failure { hint: error.hint, ..outside(error.fact) })?;
+
+        let secret_changed_at = last_modified(secret);
+        let is_outdated = pods.iter().flat_map(|pod| PodState::read(pod).containers).any(|container| {
+            container.name == COLLECTOR_CONTAINER && container.is_running && container.started_at < secret_changed_at
+        });
+        if !is_outdated {
+            return Ok(());
+        }
+
+        let restart = SuggestedCommand::program("kubectl")
+            .append(&self.access_flags(cluster))
+            .operand("rollout")
+            .operand("restart")
+            .flag("-n", namespace)
+            .operand(format!("deployment/{name}-pitr"));
+
+        let message = format!(
+            "the binlog collector of {namespace}/{name} may use the old key: it started before its Secret changed"
+        );
+        Err(refused(message).hint(restart))
+    }
+
+    fn access_flags(&self, cluster: &DeployedCluster) -> Arguments {
+        Arguments::new()
+            .optional_flag("--context", cluster.client.context())
+            .optional_flag("--kubeconfig", self.request.kubeconfig.as_deref().map(Path::display))
+    }
+}
+
+/// Returns the latest time in an object's `managedFields` and `creationTimestamp`.
+fn last_modified(object: &Value) -> Option<Timestamp> {
+    let meta = &object["metadata"];
+    let writes = meta["managedFields"].as_array().into_iter().flatten().map(|entry| &entry["time"]);
+    writes.chain([&meta["creationTimestamp"]]).filter_map(|time| time.as_str()?.parse().ok()).max()
+}

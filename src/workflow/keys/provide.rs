@@ -1,0 +1,136 @@
+//! Creates a key if the key file has none, tests it, and reports how to store it in the Secrets.
+//!
+//! A new key is written to the file before the server gets it, so running the same command again completes an
+//! interrupted run.
+
+use jiff::SignedDuration;
+use jiff::tz::TimeZone;
+
+use super::access_test::{MISSING_BUCKET, list_locations};
+use super::git_state::GitState;
+use super::{KeyContext, KeyOutcome, key_file, key_file_format, secrets};
+use crate::failure::{Failure, outside, refused};
+use crate::git::Repository;
+use crate::model::live::{Reason, Trouble};
+use crate::s3::{Admin, Keys, policy};
+use crate::suggestion::{Hint, placeholder};
+
+/// The S3 error code for an unknown access key.
+const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
+
+impl KeyContext<'_> {
+    pub(super) fn provide_key(&self, existing_key: Option<Keys>, git: Option<&GitState>) -> anyhow::Result<KeyOutcome> {
+        let path = &self.request.key_file;
+        let mut is_created = existing_key.is_none();
+        let keys = match existing_key {
+            Some(keys) => keys,
+            None => self.create_key()?,
+        };
+
+        let mut notes = self.current.notes.clone();
+        notes.extend(self.record_old_keys(&keys).err());
+        for reason in self.scope.unchecked.iter().chain(&self.extra_folders.untestable) {
+            notes.push(format!("the key may miss a folder: {reason}"));
+        }
+        if Repository::taking(path).is_some() {
+            notes.push(format!("git does not ignore `{}`: its key could be committed", path.display()));
+        }
+
+        let mut tests = self.test_key(&keys)?;
+        if let Some(admin_keys) = &self.admin_keys {
+            // An interrupted run may have written the file without registering the key.
+            if !is_created && tests.iter().any(|test| test.has_code(UNKNOWN_KEY)) {
+                self.register_key(&keys).map_err(|error| self.storage_failure(error))?;
+                is_created = true;
+                tests = self.test_key(&keys)?;
+            }
+            if self.request.is_for_target() && tests.iter().any(|test| test.has_code(MISSING_BUCKET)) {
+                self.create_buckets(admin_keys)?;
+                tests = self.test_key(&keys)?;
+            }
+            if key_file::is_generated(&keys) {
+                notes.extend(self.repair_policy(&keys, &mut tests)?);
+            }
+        }
+
+        let folder_warnings = self.drop_unneeded_copy_folders(&mut tests);
+        let mut report = self.build_report(is_created, &tests);
+        if report.works == Some(true)
+            && let Some(git) = git
+        {
+            report.warnings = [folder_warnings, self.list_warnings()].concat();
+            report.deliveries = self.plan_deliveries(git, &keys)?;
+
+            if let Err(advice) = key_file_format::check(path, &keys) {
+                notes.push(format!("commands would not read the tested key from `{}`: {advice}", path.display()));
+                for delivery in report.deliveries.iter_mut().filter(|delivery| !delivery.commands.is_empty()) {
+                    delivery.withhold("no command can read the key file as it is".to_owned());
+                }
+            }
+        }
+
+        Ok(KeyOutcome { report, notes })
+    }
+
+    /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for the user.
+    fn record_old_keys(&self, new_key: &Keys) -> Result<(), String> {
+        let path = &self.request.key_file;
+        let recorded = key_file::recorded_old_keys(path);
+        let is_known = |key| recorded.iter().chain([&new_key.access]).any(|known| secrets::is_same_key(known, key));
+        let missing: Vec<_> = self.current.keys.iter().filter(|key| !is_known(key)).collect();
+
+        let result = if !missing.is_empty() {
+            key_file_format::check(path, new_key)
+                .and_then(|()| key_file::append_old_keys(path, &missing).map_err(|error| error.to_string()))
+        } else if recorded.is_empty() && !self.current.keys.is_empty() {
+            Err("the Secrets have the new key already".to_owned())
+        } else {
+            Ok(())
+        };
+        result.map_err(|reason| format!("the old key was not written to `{}`: {reason}", path.display()))
+    }
+
+    /// Generates a key, writes it to the key file and registers it on the server.
+    ///
+    /// The file is removed again only if it is certain that the server has not accepted the key.
+    fn create_key(&self) -> anyhow::Result<Keys> {
+        let path = &self.request.key_file;
+        if self.admin_keys.is_none() {
+            let message =
+                format!("`{}` does not exist, and without admin credentials leeward cannot make a key", path.display());
+            return Err(refused(message).hint(Hint::flag("--admin-credentials", placeholder("FILE"))).into());
+        }
+        // Check that the server has an admin API before anything is written.
+        self.connect_admin().map_err(|error| self.storage_failure(error))?;
+
+        let lifetime = self.request.lifetime_days.map(|days| SignedDuration::from_hours(i64::from(days) * 24));
+        let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
+        let keys = key_file::generate(path, &self.current.keys, expiry)?;
+        self.register_key(&keys).map_err(|error| {
+            if matches!(error.reason, Reason::Forbidden | Reason::Rejected | Reason::NotAsked) {
+                drop(std::fs::remove_file(path));
+                return self.storage_failure(error);
+            }
+            let message = format!("{}; the storage may have the key of `{}`", error.fact, path.display());
+            outside(message).hint(self.provide_command())
+        })?;
+        Ok(keys)
+    }
+
+    /// Registers a key on the server, with a policy for the folders that it needs.
+    fn register_key(&self, keys: &Keys) -> Result<(), Trouble> {
+        // The key works until the end of its expiry date.
+        let next_day = key_file::read_expiry(&self.request.key_file).and_then(|day| day.tomorrow().ok());
+        let expires_at = next_day.and_then(|day| day.to_zoned(TimeZone::UTC).ok()).map(|start| start.timestamp());
+        self.connect_admin()?.create(keys, &policy(&list_locations(&self.list_folders()), false), expires_at)
+    }
+
+    fn create_buckets(&self, admin_keys: &Keys) -> Result<(), Failure> {
+        for location in &self.scope.locations {
+            Admin::of(location, admin_keys, (self.request.timeout, self.now))
+                .and_then(|admin| admin.make_bucket())
+                .map_err(|error| self.storage_failure(error))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,75 @@
+//! Turns the test results of a key into a report with the next command.
+
+use super::access_test::FolderTest;
+use super::scope::ScopedCluster;
+use super::{KeyContext, KeyStorage, key_file};
+use crate::report::{KeyCall, KeyPlace, KeyReport};
+use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
+
+impl KeyContext<'_> {
+    pub(super) fn build_report(&self, is_created: bool, tests: &[FolderTest]) -> KeyReport {
+        let folders: Vec<KeyPlace> = tests.iter().map(report_folder).collect();
+        let works = KeyReport::verdict(&folders);
+
+        KeyReport {
+            operation: if is_created { "made" } else { "tested" },
+            storage: self.scope.name.clone(),
+            endpoint: self.scope.locations[0].endpoint.url().to_owned(),
+            file: self.request.key_file.display().to_string(),
+            clusters: self.scope.clusters.iter().map(|scoped| scoped.name.clone()).collect(),
+            works,
+            places: folders,
+            secrets: Vec::new(),
+            deliveries: Vec::new(),
+            warnings: Vec::new(),
+            next: if works == Some(true) { self.propose_command().map(Into::into) } else { None },
+        }
+    }
+
+    /// Returns the command that moves backups to the target, or that rotates the key of an existing storage.
+    ///
+    /// Each backup pod reads the Secret anew. So a rotation is needed only to restart a binlog collector, or to record
+    /// the key's expiry date in Git.
+    fn propose_command(&self) -> Option<SuggestedCommand> {
+        let request = self.request;
+        let expiry = key_file::read_expiry(&request.key_file);
+        let with_collector: Vec<&ScopedCluster> =
+            self.scope.clusters.iter().filter(|scoped| scoped.has_collector()).collect();
+        let only_restarts = !request.is_for_target() && expiry.is_none();
+        if only_restarts && with_collector.is_empty() {
+            return None;
+        }
+
+        let mut command = SuggestedCommand::leeward(Subcommand::Propose).append(&request.propose_flags);
+        command = match request.storage {
+            KeyStorage::Existing(_) => command.flag("--storage", &self.scope.name).flag("--action", "rotate"),
+            KeyStorage::ConfiguredTarget(_) => command.flag("--storage", placeholder("STORAGE")),
+            KeyStorage::NewTarget { .. } => {
+                command.flag("--storage", placeholder("STORAGE")).flag("--credentials-secret", placeholder("NAME"))
+            }
+        };
+        command = command.optional_flag("--key-expires", expiry);
+
+        let cluster_names: Vec<&String> = if only_restarts && with_collector.len() < self.scope.clusters.len() {
+            with_collector.iter().map(|scoped| &scoped.name).collect()
+        } else if !request.is_for_target() && !request.clusters.is_empty() {
+            request.clusters.iter().chain(&self.scope.added_clusters).collect()
+        } else {
+            request.clusters.iter().collect()
+        };
+        for name in cluster_names {
+            command = command.flag("--cluster", name);
+        }
+        Some(command)
+    }
+}
+
+fn report_folder(test: &FolderTest) -> KeyPlace {
+    let location = &test.folder.location;
+    KeyPlace {
+        path: location.path(),
+        calls: test.result.calls.iter().map(|call| KeyCall::new(call.operation, call.answer.clone())).collect(),
+        is_wider: test.result.is_wider,
+        left: test.result.left.as_ref().map(|key| format!("{}/{key}", location.bucket)),
+    }
+}

@@ -1,0 +1,165 @@
+//! The scope of a key: the clusters that will use it and the S3 folders in which it has to work.
+//!
+//! A folder that is missing here is missing in the key's policy, which would break its backups. So the scope covers
+//! every storage that shares a Secret with a selected one, and records each cluster that could not be checked.
+
+use std::collections::BTreeMap;
+
+use super::git_state::GitState;
+use super::other_clusters::{OtherCluster, SecretReach};
+use super::sharing::{self, SecretRef};
+use crate::failure::{Failure, refused};
+use crate::model::backup::{Backup, Storage};
+use crate::model::cluster::Cluster;
+use crate::model::target::S3Target;
+use crate::s3::{Place, Unasked};
+
+#[derive(Default)]
+pub(super) struct KeyScope {
+    /// The name of the storage or the target.
+    pub(super) name: String,
+    /// The folders of the storages. There is at least one, and all are on the same server.
+    pub(super) locations: Vec<Place>,
+    pub(super) clusters: Vec<ScopedCluster>,
+    /// A message for each Git folder or cluster that may use the key and cannot be checked.
+    pub(super) unchecked: Vec<String>,
+    /// The host and port of the server according to Git.
+    pub(super) endpoint: String,
+    /// The clusters that were not selected, but get the key through a shared Secret.
+    pub(super) added_clusters: Vec<String>,
+    /// The Secrets that must not get the key, with the reason.
+    pub(super) conflicts: BTreeMap<SecretRef, String>,
+}
+
+/// A cluster that gets the key.
+#[derive(Clone)]
+pub(super) struct ScopedCluster {
+    pub(super) cluster: Cluster,
+    /// The name of the cluster in reports and commands.
+    pub(super) name: String,
+    /// The storages that use the key.
+    pub(super) storages: Vec<Storage>,
+}
+
+impl ScopedCluster {
+    /// Returns whether the cluster's binlog collector uses the key.
+    pub(super) fn has_collector(&self) -> bool {
+        self.storages.iter().any(|storage| self.cluster.backup.pitr_on() == Some(storage.name.as_str()))
+    }
+}
+
+impl KeyScope {
+    /// Returns the names of the Secrets that get the key, each with its cluster.
+    pub(super) fn secrets(&self) -> impl Iterator<Item = (&Cluster, &str)> {
+        self.clusters.iter().flat_map(|ScopedCluster { cluster, storages, .. }| {
+            storages.iter().filter_map(Storage::credentials_secret).map(move |secret| (cluster, secret))
+        })
+    }
+
+    /// Adds the storages that share a Secret with the selected ones. If one is on another server, the Secret has a conflict.
+    pub(super) fn add_sharing_storages(&mut self, git: &GitState) -> Result<(), Failure> {
+        let selected = self.clusters.clone();
+        let mut positions: BTreeMap<_, _> = selected.iter().map(|scoped| &scoped.cluster.id).zip(0..).collect();
+
+        for group in sharing::find_groups(git, &selected) {
+            let (on_same_server, on_other_servers): (Vec<_>, Vec<_>) =
+                group.into_iter().partition(|reader| reader.storage.endpoint() == self.endpoint);
+            let conflict = on_other_servers.first().map(|reader| {
+                format!(
+                    "storage `{}` of {} would get the key too, but it is on {}, where the key was not tested: \
+                     give it a Secret of its own",
+                    reader.storage.name,
+                    git.declared.shown(&reader.cluster.id),
+                    reader.storage.endpoint()
+                )
+            });
+
+            for reader in on_same_server {
+                if let Some(reason) = &conflict {
+                    self.conflicts.insert(reader.secret, reason.clone());
+                }
+
+                let position = *positions.entry(&reader.cluster.id).or_insert(self.clusters.len());
+                if position == self.clusters.len() {
+                    let name = git.declared.shown(&reader.cluster.id);
+                    self.added_clusters.push(name.clone());
+                    self.clusters.push(ScopedCluster { cluster: reader.cluster.clone(), name, storages: Vec::new() });
+                }
+
+                let storages = &mut self.clusters[position].storages;
+                if !storages.contains(reader.storage) {
+                    storages.push(reader.storage.clone());
+                    for location in storage_locations(reader.storage, &reader.cluster.backup)? {
+                        self.add_location(location);
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds the folders of an unselectable cluster that may share a Secret. Records if its use of the key is unknown.
+    pub(super) fn add_other_cluster(&mut self, other: &OtherCluster) {
+        let name = &other.description;
+        let Some(backup) = &other.backup else {
+            self.unchecked.push(format!("leeward cannot read the backup settings of {name}"));
+            return;
+        };
+
+        let storages: Vec<_> = backup.storages.values().filter(|storage| storage.endpoint() == self.endpoint).collect();
+        let is_checked = matches!(other.reach, SecretReach::Root(_))
+            && self.secrets().any(|(cluster, _)| other.reach.includes(cluster));
+        if !storages.is_empty() && !is_checked {
+            self.unchecked.push(format!("{name} uses the same endpoint, and leeward cannot check it"));
+        } else if !is_checked
+            && (other.has_unread_input || backup.storages.values().any(Storage::has_unresolved_endpoint))
+        {
+            self.unchecked.push(format!("Git does not show which endpoint {name} uses"));
+        }
+
+        for storage in storages {
+            let secret = storage.credentials_secret();
+            if self.secrets().any(|(cluster, name)| secret == Some(name) && other.reach.includes(cluster)) {
+                match storage_locations(storage, backup) {
+                    Ok(locations) => locations.into_iter().for_each(|location| self.add_location(location)),
+                    Err(failure) => self.unchecked.push(format!("{name}: {}", failure.fact)),
+                }
+            }
+        }
+    }
+
+    pub(super) fn add_location(&mut self, location: Place) {
+        if !self.locations.contains(&location) {
+            self.locations.push(location);
+        }
+    }
+}
+
+/// Returns the folders to which a storage writes. There can be two, because the binlog collector ignores `s3.prefix`
+/// (docs/operator.md 12.1).
+pub(super) fn storage_locations(storage: &Storage, backup: &Backup) -> Result<Vec<Place>, Failure> {
+    let mut locations = vec![backup_location(storage)?];
+    if backup.pitr.storage.as_ref() == Some(&storage.name) && storage.text("prefix").is_some() {
+        let mut without_prefix = storage.clone();
+        without_prefix.value["s3"]["prefix"] = "".into();
+        locations.push(backup_location(&without_prefix)?);
+    }
+    Ok(locations)
+}
+
+/// Returns the folder of a storage's full backups.
+pub(super) fn backup_location(storage: &Storage) -> Result<Place, Failure> {
+    Place::of(storage).map_err(|error| match error {
+        Unasked::Kind(kind) => {
+            refused(format!("storage `{}` is of type `{}`: only S3 has such keys", storage.name, kind.escape_debug()))
+        }
+        Unasked::Setting(reason) => refused(format!("storage `{}`: {reason}", storage.name)),
+    })
+}
+
+/// Returns a folder of a target as a storage.
+pub(super) fn target_storage(name: &str, target: &S3Target, folder: &str) -> Storage {
+    let parts: Vec<&str> =
+        [&target.bucket, &target.prefix, folder].into_iter().filter(|part| !part.is_empty()).collect();
+    Storage { name: name.to_owned(), value: target.entry(&parts.join("/")) }
+}

@@ -1,0 +1,187 @@
+//! Resolves the storage and cluster names of a request into the scope of the key.
+
+use std::collections::BTreeSet;
+
+use super::git_state::GitState;
+use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
+use super::{KeyRequest, KeyStorage};
+use crate::failure::{Failure, refused};
+use crate::model::backup::{Backup, Storage};
+use crate::model::cluster::Cluster;
+use crate::model::location::Endpoint;
+use crate::model::name::nearest;
+use crate::model::target::Target;
+use crate::model::target_entry::WrittenAs;
+use crate::plan::endpoint_of;
+use crate::s3::{Place, Style, Trust};
+use crate::suggestion::{ArgumentValue, Arguments, Hint, placeholder};
+use crate::workflow::declared_clusters::Known;
+use crate::workflow::files::certificates;
+use crate::workflow::recovery::{one_cluster, storages_in_use};
+
+/// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no repository.
+///
+/// # Errors
+/// Refuses a storage that is unknown or not on S3.
+pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, Option<GitState>)> {
+    let (mut scope, git) = match &request.storage {
+        KeyStorage::Existing(name) => {
+            let git = GitState::read(&request.repository)?;
+            (scope_of_storage(request, &git.declared, name.as_ref())?, Some(git))
+        }
+        KeyStorage::ConfiguredTarget(name) => {
+            let git = GitState::read(&request.repository)?;
+            (scope_of_target(request, &git.declared, name)?, Some(git))
+        }
+        KeyStorage::NewTarget { name, url, region } => {
+            let locations = vec![Place::parse(url, region, Trust::Machine)?];
+            (KeyScope { name: name.clone(), locations, ..KeyScope::default() }, None)
+        }
+    };
+
+    if let Some(git) = &git {
+        scope.add_sharing_storages(git)?;
+        scope.unchecked.clone_from(&git.unread);
+        for other in &git.other_clusters {
+            scope.add_other_cluster(other);
+        }
+    }
+    apply_connection_settings(request, &mut scope.locations)?;
+    Ok((scope, git))
+}
+
+/// Applies the endpoint and the CA with which this machine reaches the server.
+fn apply_connection_settings(request: &KeyRequest, locations: &mut [Place]) -> anyhow::Result<()> {
+    let ca_pem = certificates(request.ca_file.as_deref())?;
+    let endpoint = request.endpoint.as_deref().map(Endpoint::parse).transpose().map_err(|error| {
+        refused(format!("the endpoint {error}")).hint(Hint::flag("--endpoint", placeholder("https://HOST:PORT")))
+    })?;
+
+    for location in locations {
+        if let Some(endpoint) = &endpoint {
+            location.endpoint = endpoint.clone();
+            location.style = Style::Path;
+        }
+        if let Some(pem) = &ca_pem {
+            location.trust = Trust::Bundle(pem.clone());
+        }
+        if location.is_encrypted()
+            && let Trust::Unread { secret, key } = &location.trust
+        {
+            let message =
+                format!("the storage's certificates are in key `{key}` of Secret `{secret}`, which was not read");
+            return Err(refused(message).hint(Hint::flag("--ca-file", placeholder("FILE"))).into());
+        }
+    }
+    Ok(())
+}
+
+/// Returns the clusters that the request names, or all clusters if it names none.
+fn select_clusters<'a>(request: &KeyRequest, declared: &'a Known) -> Result<Vec<&'a Cluster>, Failure> {
+    if request.clusters.is_empty() {
+        return Ok(declared.clusters.iter().collect());
+    }
+    request.clusters.iter().map(|name| one_cluster(&declared.clusters, Some(name))).collect()
+}
+
+/// Returns the scope for a storage that the clusters already have.
+fn scope_of_storage(request: &KeyRequest, declared: &Known, name: Option<&String>) -> Result<KeyScope, Failure> {
+    let clusters = select_clusters(request, declared)?;
+    let name = match (name, storages_in_use(&clusters).as_slice()) {
+        (Some(name), _) => name.clone(),
+        (None, [only]) => only.clone(),
+        (None, []) => return Err(refused("no cluster lists a storage")),
+        (None, several @ [first, ..]) => {
+            let message = format!("backups go to `{}`", several.join("`, `"));
+            return Err(refused(message).hint(Hint::flag("--storage", first)));
+        }
+    };
+    let has_storage = |cluster: &&&Cluster| cluster.backup.storages.contains_key(&name);
+    let Some(first) = clusters.iter().find(has_storage) else { return Err(unknown_storage(&name, &clusters)) };
+    let endpoint = endpoint_of(first, &name);
+    if let Some(other) = clusters.iter().filter(has_storage).find(|cluster| endpoint_of(cluster, &name) != endpoint) {
+        let first_name = declared.shown(&first.id);
+        let other_name = declared.shown(&other.id);
+        let message = format!("storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`");
+        return Err(refused(message).hint(Hint::flag("--cluster", first_name)));
+    }
+    let mut scope = KeyScope { name, endpoint: endpoint.unwrap_or_default(), ..KeyScope::default() };
+    for cluster in clusters {
+        let storages = storages_sharing_key(&cluster.backup, &scope.name, &scope.endpoint);
+        for storage in &storages {
+            for location in storage_locations(storage, &cluster.backup)? {
+                scope.add_location(location);
+            }
+        }
+        if !storages.is_empty() {
+            scope.clusters.push(ScopedCluster {
+                cluster: cluster.clone(),
+                name: declared.shown(&cluster.id),
+                storages,
+            });
+        }
+    }
+    Ok(scope)
+}
+
+/// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the cluster has no such
+/// storage, the first one on that endpoint takes its role, preferably one in use.
+fn storages_sharing_key(spec: &Backup, name: &str, endpoint: &str) -> Vec<Storage> {
+    let on_endpoint = || spec.storages.values().filter(|storage| storage.endpoint() == endpoint);
+    let reference = on_endpoint()
+        .find(|storage| storage.name == name)
+        .or_else(|| on_endpoint().find(|storage| spec.uses(&storage.name)))
+        .or_else(|| on_endpoint().next());
+    let Some(reference) = reference else { return Vec::new() };
+
+    on_endpoint().filter(|storage| storage.credentials_secret() == reference.credentials_secret()).cloned().collect()
+}
+
+/// Returns the scope for a target in `leeward.yaml`.
+fn scope_of_target(request: &KeyRequest, declared: &Known, target_name: &str) -> Result<KeyScope, Failure> {
+    let mut scope = KeyScope { name: target_name.to_owned(), ..KeyScope::default() };
+    let mut names = Vec::new();
+    for cluster in select_clusters(request, declared)? {
+        let targets = declared.targets(cluster);
+        names.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
+        let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else { continue };
+        let Target::S3(target) = entry.target(target_name, WrittenAs::Fields)? else {
+            return Err(refused(format!("target `{target_name}` is not on S3, so it has no key"))
+                .hint(Hint::flag("--to", placeholder("NAME"))));
+        };
+        let storage = target_storage(target_name, &target, "");
+        scope.endpoint = storage.endpoint();
+        scope.add_location(backup_location(&storage)?);
+        scope.clusters.push(ScopedCluster {
+            cluster: cluster.clone(),
+            name: declared.shown(&cluster.id),
+            storages: vec![storage],
+        });
+    }
+    let servers: BTreeSet<_> = scope.locations.iter().map(|location| location.endpoint.authority()).collect();
+    if servers.len() > 1 {
+        let message = format!("leeward.yaml has `{target_name}` on different servers for different clusters");
+        return Err(refused(message).hint(Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))));
+    }
+    if scope.locations.is_empty() {
+        let message = format!("leeward.yaml has no target `{}`", target_name.escape_debug());
+        let flags = match nearest(target_name, names.iter().map(String::as_str)) {
+            Some(name) => Arguments::new().flag("--to", name),
+            None => Arguments::new()
+                .flag("--to", placeholder("NAME"))
+                .flag("--endpoint", placeholder("URL"))
+                .flag("--bucket", placeholder("NAME")),
+        };
+        return Err(refused(message).hint(flags));
+    }
+    Ok(scope)
+}
+
+fn unknown_storage(name: &str, clusters: &[&Cluster]) -> Failure {
+    let mut names: Vec<&str> =
+        clusters.iter().flat_map(|cluster| cluster.backup.storages.keys()).map(String::as_str).collect();
+    names.sort_unstable();
+    names.dedup();
+    let message = format!("no storage `{}`; the clusters have `{}`", name.escape_debug(), names.join("`, `"));
+    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(nearest(name, names), "NAME")))
+}

@@ -1,0 +1,47 @@
+//! The warnings to read before a new key replaces the old one in the Secrets.
+
+use super::KeyContext;
+use super::key_file::{self, OLD_KEY_VARIABLE};
+use crate::report::few;
+
+impl KeyContext<'_> {
+    pub(super) fn list_warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        if !self.scope.added_clusters.is_empty() {
+            warnings
+                .push(format!("the key is also for {}, because of a shared Secret", few(&self.scope.added_clusters)));
+        }
+        for endpoint in &self.extra_folders.other_endpoints {
+            warnings.push(format!("Backups on {endpoint} use the same Secret, and the key was not tested there"));
+        }
+
+        // A new target has neither Backups nor an old key.
+        if self.request.is_for_target() {
+            return warnings;
+        }
+
+        warnings.extend(self.warn_about_unread_backups());
+
+        if key_file::recorded_old_keys(&self.request.key_file).is_empty() {
+            let alternative =
+                if self.request.reads_current_keys { "" } else { ", or add --context NAME --read-secrets" };
+            warnings.push(format!(
+                "--revoke needs the old access key. Before you overwrite it, write {OLD_KEY_VARIABLE}=… into {}{alternative}",
+                self.request.key_file.display()
+            ));
+        }
+        warnings
+    }
+
+    fn warn_about_unread_backups(&self) -> Option<String> {
+        let (_, reason) = self.live.unread.first_key_value()?;
+        let unread = self.scope.clusters.iter().filter(|scoped| self.live.unread.contains_key(&scoped.cluster.id));
+        let names: Vec<&String> = unread.map(|scoped| &scoped.name).collect();
+
+        Some(format!(
+            "the key may miss earlier folders: the Backups of {} were not read ({})",
+            few(&names),
+            reason.fact
+        ))
+    }
+}
