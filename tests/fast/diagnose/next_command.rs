@@ -93,3 +93,20 @@ fn an_unknown_name_gets_a_note_and_is_not_repeated() {
     assert_eq!(run.code, 3, "{run:?}");
     assert!(!one_line(&run.stderr).contains("Git has no cluster"), "{run:?}");
 }
+
+#[test]
+fn a_suggested_probe_declares_whether_it_writes_to_the_storage() {
+    let storage = FakeS3::start().on(is_signed, s3_error(404, "NoSuchBucket"));
+    let url = storage.probe_url();
+
+    for (flag, writes) in
+        [("--as-target", json!(["storage"])), ("--write-probe", json!(["storage"])), ("--no-verify-tls", json!([]))]
+    {
+        let run =
+            TestRepo::empty().leeward_with(&["diagnose", "--probe", &url, flag, "--format", "json"], &KEY_VARIABLES);
+
+        let next_step = &run.json()["next_step"];
+        assert_eq!(next_step["args"], json!(["leeward", "diagnose", "--probe", url, flag]), "{run:?}");
+        assert_eq!(next_step["writes"], writes, "{run:?}");
+    }
+}

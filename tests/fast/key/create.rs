@@ -4,6 +4,9 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 
+use clap::Parser as _;
+use leeward::cli::Cli;
+use leeward::suggestion::{Hint, Writes};
 use serde_json::{Value, json};
 
 use crate::support::http::{Request, Response};
@@ -123,6 +126,30 @@ fn a_rerun_completes_an_interrupted_run() {
     let key = key_file_value(&repo, "AWS_ACCESS_KEY_ID");
     let run = run_key(&repo, &[]);
     assert!(run.code == 0 && key_file_value(&repo, "AWS_ACCESS_KEY_ID") == key, "{run:?}");
+}
+
+/// `key` is suggested only in hints, whose effects are not printed. So this test calls the library.
+#[test]
+fn the_suggested_rerun_declares_that_it_writes_to_the_storage() {
+    let (repo, storage) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
+    let admin_file = repo.top().join("admin.env");
+    std::fs::write(&admin_file, KEY_FILE).unwrap();
+    let cli = Cli::try_parse_from([
+        "leeward",
+        "key",
+        "--to=minio-b",
+        "--bucket=backups",
+        &format!("--endpoint={}", storage.endpoint()),
+        &format!("--credentials={}", key_file(&repo).display()),
+        &format!("--admin-credentials={}", admin_file.display()),
+    ])
+    .unwrap();
+
+    let error = leeward::commands::run(&cli, jiff::Timestamp::UNIX_EPOCH, &|_| {}).unwrap_err();
+
+    let Some(Hint::Command(rerun)) = leeward::failure::hint_of(&error) else { panic!("{error:?}") };
+    assert_eq!(rerun.args()[..2], ["leeward", "key"]);
+    assert_eq!(rerun.writes(), Some([Writes::Files, Writes::Storage].into()));
 }
 
 #[test]
