@@ -1,5 +1,6 @@
-//! How the API server is reached: from `--kubeconfig`, `$KUBECONFIG`, `~/.kube/config` or the pod's service account, to
-//! a client. Must never fall through from a broken kubeconfig to another way in, and never name a credential.
+//! Creates a client from `--kubeconfig`, `$KUBECONFIG`, `~/.kube/config` or the pod's service account, in that order.
+//!
+//! A broken kubeconfig is an error. Falling back to the next source could connect to the wrong cluster.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -12,27 +13,27 @@ use kube::{Client, Config};
 use secrecy::ExposeSecret as _;
 use tokio::runtime::Runtime;
 
-use super::kubeconfig::{self, Chosen, Used};
-use super::wire::Wire;
-use super::{fault, proxy};
+use super::kubeconfig::{self, LoadedKubeconfig, SelectedContext};
+use super::transport::Transport;
+use super::{config_error, proxy};
 use crate::failure::{outside, refused};
-use crate::suggestion::Arguments;
+use crate::suggestion::{Arguments, Hint, placeholder};
 
-/// The longest wait for a connection.
-const CONNECT: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Set in every pod.
-const IN_POD: &str = "KUBERNETES_SERVICE_HOST";
+const IN_POD_VARIABLE: &str = "KUBERNETES_SERVICE_HOST";
 
-/// Which API server, as whom, for how long.
+/// Selects the API server and limits how long requests may take.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: KubeOptions
 pub struct Access {
-    /// The kubeconfig; else `$KUBECONFIG`, `~/.kube/config`, the pod.
+    /// Defaults to `$KUBECONFIG`, then `~/.kube/config`, then the pod's service account.
     pub kubeconfig: Option<PathBuf>,
-    /// The context; else the current one.
+    /// Defaults to the current context.
     pub context: Option<String>,
-    /// How long everything may take, from the connection on.
+    /// The time limit for all requests together, starting when the client is created.
     pub deadline: Duration,
-    /// How long one request may take, its repetitions included.
+    /// The time limit for one request, including its retries.
     pub request_timeout: Duration,
 }
 
@@ -48,7 +49,7 @@ impl Default for Access {
 }
 
 impl Access {
-    /// Returns the way to a cluster as flags name it; all reads together take so long at most.
+    // RENAME: new
     pub fn named(context: Option<&String>, kubeconfig: Option<&PathBuf>, deadline: Duration) -> Self {
         let request_timeout = deadline.min(Self::default().request_timeout);
         Self { context: context.cloned(), kubeconfig: kubeconfig.cloned(), deadline, request_timeout }
@@ -69,55 +70,70 @@ impl Access {
 
     /// Returns the current context of the kubeconfig, if there is a usable one. Contacts no server.
     pub fn current_context(&self) -> Option<String> {
-        let paths = kubeconfigs(self).ok()??;
+        let paths = kubeconfig_paths(self).ok()??;
         Some(kubeconfig::read(&paths).ok()?.context(None).ok()?.name)
     }
 
     /// Returns whether a context or a kubeconfig is named explicitly.
+    // RENAME: is_explicit
     pub fn is_named(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()
     }
 
-    /// Returns whether anything leads to an API server: a kubeconfig that is named or lies where it usually does, or a pod.
+    /// Returns whether there is a kubeconfig or a service account to try. It may still be invalid.
+    // RENAME: is_available
     pub fn is_there(&self) -> bool {
-        kubeconfigs(self).is_ok()
+        kubeconfig_paths(self).is_ok()
     }
 }
 
 /// A client for one API server.
 pub(super) struct Connection {
-    pub(super) wire: Wire,
+    pub(super) transport: Transport,
     /// The context and the server, for messages.
-    pub(super) described: String,
+    pub(super) description: String,
     pub(super) context: Option<String>,
+}
+
+/// The client configuration and its origin.
+struct ResolvedConfig {
+    config: Config,
+    /// `None` for the service account of a pod.
+    context: Option<String>,
+    /// The command of the user's credential plugin.
+    plugin: Option<String>,
 }
 
 /// Creates the client without sending a request.
 pub(super) fn connect(access: &Access, runtime: &Runtime) -> anyhow::Result<Connection> {
     let started = Instant::now();
-    let (mut config, context, plugin) = match kubeconfigs(access)? {
-        None => (pod()?, None, None),
-        Some(paths) => chosen(&kubeconfig::read(&paths)?, access, runtime)?,
+    let ResolvedConfig { mut config, context, plugin } = match kubeconfig_paths(access)? {
+        None => ResolvedConfig { config: in_cluster_config()?, context: None, plugin: None },
+        Some(paths) => resolve_context(&kubeconfig::read(&paths)?, access, runtime)?,
     };
-    let named = context.as_ref().map_or("the cluster this runs in".to_owned(), |name| format!("context `{name}`"));
+    let context_name =
+        context.as_ref().map_or("the cluster this runs in".to_owned(), |name| format!("context `{name}`"));
     let uri = &config.cluster_url;
     let (Some(scheme), Some(host)) = (uri.scheme_str(), uri.host()) else {
-        return Err(refused(format!("the server of {named} is not a URL with a scheme and a host"))
+        return Err(refused(format!("the server of {context_name} is not a URL with a scheme and a host"))
             .hint("server: https://HOST:PORT")
             .into());
     };
     let server = format!("{scheme}://{host}{}", uri.port_u16().map(|port| format!(":{port}")).unwrap_or_default());
-    config.connect_timeout = Some(CONNECT.min(access.request_timeout));
+
+    // `Transport` handles read timeouts and retries.
+    config.connect_timeout = Some(CONNECT_TIMEOUT.min(access.request_timeout));
     config.read_timeout = None;
     config.default_retry = false;
-    let client = client(config, plugin.as_deref(), access, runtime)?;
-    let described = format!("{named} at `{server}`");
-    Ok(Connection { wire: Wire::new(client, server, started, access), described, context })
+    let client = build_client(config, plugin.as_deref(), access, runtime)?;
+
+    let description = format!("{context_name} at `{server}`");
+    Ok(Connection { transport: Transport::new(client, server, started, access), description, context })
 }
 
-/// Returns the kubeconfigs that give the settings of the connection; `None` where the pod's service account does.
+/// Returns the kubeconfig files to read, or `None` to use the pod's service account.
 #[expect(clippy::disallowed_methods, reason = "the variables of kubectl and of pods, which clap does not know")]
-fn kubeconfigs(access: &Access) -> anyhow::Result<Option<Vec<PathBuf>>> {
+fn kubeconfig_paths(access: &Access) -> anyhow::Result<Option<Vec<PathBuf>>> {
     if let Some(path) = &access.kubeconfig {
         return Ok(Some(vec![path.clone()]));
     }
@@ -126,81 +142,77 @@ fn kubeconfigs(access: &Access) -> anyhow::Result<Option<Vec<PathBuf>>> {
     if !listed.is_empty() {
         return Ok(Some(listed));
     }
-    let usual = std::env::home_dir().map(|home| home.join(".kube/config")).filter(|path| path.exists());
-    if usual.is_none() && std::env::var_os(IN_POD).is_none() {
-        let fact = "there is no kubeconfig, and this is not a pod";
-        return Err(refused(fact).hint("--kubeconfig FILE").into());
+    let default_path = std::env::home_dir().map(|home| home.join(".kube/config")).filter(|path| path.exists());
+    if default_path.is_none() && std::env::var_os(IN_POD_VARIABLE).is_none() {
+        let message = "there is no kubeconfig, and this is not a pod";
+        return Err(refused(message).hint(Hint::flag("--kubeconfig", placeholder("FILE"))).into());
     }
-    Ok(usual.map(|path| vec![path]))
+    Ok(default_path.map(|path| vec![path]))
 }
 
-/// Returns the settings of a pod.
-fn pod() -> anyhow::Result<Config> {
-    let no_pod = |error: kube::config::InClusterError| {
-        refused(format!("the pod's service account cannot be used: {error}")).hint("--kubeconfig FILE")
+fn in_cluster_config() -> anyhow::Result<Config> {
+    let unusable_account = |error: kube::config::InClusterError| {
+        refused(format!("the pod's service account cannot be used: {error}"))
+            .hint(Hint::flag("--kubeconfig", placeholder("FILE")))
     };
-    Config::incluster().map_err(no_pod).context("failed to use the service account of the pod")
+    Config::incluster().map_err(unusable_account).context("failed to use the service account of the pod")
 }
 
-/// Returns the settings of the context that a kubeconfig gives, its name, and its credential plugin.
-fn chosen(
-    chosen: &Chosen,
-    access: &Access,
-    runtime: &Runtime,
-) -> anyhow::Result<(Config, Option<String>, Option<String>)> {
-    let Used { name, plugin, has_proxy } = chosen
+fn resolve_context(loaded: &LoadedKubeconfig, access: &Access, runtime: &Runtime) -> anyhow::Result<ResolvedConfig> {
+    let SelectedContext { name, plugin, has_proxy } = loaded
         .context(access.context.as_deref())
-        .with_context(|| format!("failed to use kubeconfig {}", chosen.named))?;
-    let failed = || format!("failed to use context `{name}` of kubeconfig {}", chosen.named);
+        .with_context(|| format!("failed to use kubeconfig {}", loaded.file_names))?;
+    let failed = || format!("failed to use context `{name}` of kubeconfig {}", loaded.file_names);
     let options = KubeConfigOptions { context: Some(name.clone()), ..KubeConfigOptions::default() };
-    let config = runtime.block_on(Config::from_custom_kubeconfig(chosen.content.clone(), &options));
-    let mut config = config.map_err(|error| fault::kubeconfig(&error)).with_context(failed)?;
+    let config = runtime.block_on(Config::from_custom_kubeconfig(loaded.content.clone(), &options));
+    let mut config = config.map_err(|error| config_error::from_kubeconfig_error(&error)).with_context(failed)?;
     if !has_proxy {
-        config.proxy_url = proxy::of_environment(&config.cluster_url).with_context(failed)?;
+        config.proxy_url = proxy::from_environment(&config.cluster_url).with_context(failed)?;
     }
-    plain_token(&mut config).with_context(failed)?;
-    Ok((config, Some(name), plugin))
+    normalize_token(&mut config).with_context(failed)?;
+    Ok(ResolvedConfig { config, context: Some(name), plugin })
 }
 
-/// Takes the line end off a token, with which kube would not send it, and refuses one that kube would panic over.
-fn plain_token(config: &mut Config) -> anyhow::Result<()> {
+/// Trims the token, because `kube` cannot send a trailing newline, and rejects a token that would make `kube` panic.
+fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
     let token = match (&config.auth_info.token, &config.auth_info.token_file) {
         (Some(token), _) => token.expose_secret().to_owned(),
-        (None, Some(path)) => {
-            std::fs::read_to_string(path).map_err(|error| fault::unreadable("tokenFile", Path::new(path), &error))?
-        }
+        (None, Some(path)) => std::fs::read_to_string(path)
+            .map_err(|error| config_error::unreadable_file("tokenFile", Path::new(path), &error))?,
         (None, None) => return Ok(()),
     };
     if token.trim() != token {
         config.auth_info.token = Some(token.trim().to_owned().into());
     }
     if http::HeaderValue::from_str(token.trim()).is_err() {
-        return Err(fault::unsendable().into());
+        return Err(config_error::invalid_header_value().into());
     }
     Ok(())
 }
 
-/// Makes the client, which runs the credential plugin of the context, if it has one, within the time of the run.
-fn client(config: Config, plugin: Option<&str>, access: &Access, runtime: &Runtime) -> anyhow::Result<Client> {
+/// Builds the client. This runs the credential plugin, if there is one, until the deadline.
+fn build_client(config: Config, plugin: Option<&str>, access: &Access, runtime: &Runtime) -> anyhow::Result<Client> {
     let _call = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
     let (sender, receiver) = mpsc::channel();
     let handle = runtime.handle().clone();
-    // kube runs the plugin while it makes the client and waits without end; the thread ends with the program.
+    // `kube` waits for the plugin without a timeout, so it runs on a thread that can be abandoned.
     std::thread::spawn(move || {
         let _context = handle.enter();
         let client = ClientBuilder::try_from(config).map(ClientBuilder::build);
-        // Nobody listens any more when the time was over.
+        // After a timeout, the receiver is gone.
         drop(sender.send(client));
     });
     match receiver.recv_timeout(access.deadline) {
-        Ok(client) => client.map_err(|error| fault::client(&error, plugin).into()),
-        // kube panicked: over a token of the plugin that no header can hold.
-        Err(RecvTimeoutError::Disconnected) => Err(fault::unsendable().into()),
+        Ok(client) => client.map_err(|error| config_error::from_client_error(&error, plugin).into()),
+        // `kube` panics if the plugin returns a token that is not a valid header value.
+        Err(RecvTimeoutError::Disconnected) => Err(config_error::invalid_header_value().into()),
         Err(RecvTimeoutError::Timeout) => {
-            let named = plugin.map(|plugin| format!("`{plugin}` ")).unwrap_or_default();
-            let fact =
-                format!("credential plugin {named}gave no credentials within {} s", access.deadline.as_secs_f64());
-            Err(outside(fact).hint(format!("--timeout {}", 2 * access.deadline.as_secs().max(1))).into())
+            let plugin_name = plugin.map(|plugin| format!("`{plugin}` ")).unwrap_or_default();
+            let message = format!(
+                "credential plugin {plugin_name}gave no credentials within {} s",
+                access.deadline.as_secs_f64()
+            );
+            Err(outside(message).hint(Hint::flag("--timeout", 2 * access.deadline.as_secs().max(1))).into())
         }
     }
 }

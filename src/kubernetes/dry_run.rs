@@ -1,90 +1,91 @@
-//! Dry runs: what the API server would make of an object that is applied to it, defaults and webhooks included.
-//! Must never send a request without `dryRun=All`.
+//! Server-side apply with `dryRun=All`: shows an object as it would be stored, after defaults and admission webhooks.
 
 use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::answer::{Reply, no_api_server};
-use super::locate::{self, Located};
-use super::read::absent;
-use super::wire::{Call, Wire, together};
+use super::locate::{self, ObjectAddress};
+use super::read::classify_not_found;
+use super::response::{ApiResponse, not_an_api_server};
+use super::transport::{ApiRequest, Transport, run_concurrently};
 use super::{Cluster, How};
 use crate::model::live::{Absence, Reason, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::percent::segment;
-use crate::model::shell::kubectl;
+use crate::model::shell::kubectl_command;
 use crate::redact::Redactor;
 
-/// An object to apply without effect.
+/// An object to apply in a dry run.
 #[derive(Debug, Clone, PartialEq)]
 pub struct DryRunRequest {
-    /// Which; its answer has the same identity.
     pub id: ObjectId,
-    /// What is applied.
     pub object: Value,
-    /// As which field manager: `kustomize-controller`, `argocd-controller`; what others own is taken over, as they do.
+    /// The field manager, such as `kustomize-controller`. Conflicts are forced, as Flux and Argo CD do.
     pub manager: String,
 }
 
-/// What one request gave.
-struct Given<'a> {
+struct DryRunOutcome<'a> {
     request: &'a DryRunRequest,
-    answer: Result<Value, Trouble>,
-    /// Whether the answer can mean that the kind does not live where it was looked for.
-    is_doubtful: bool,
+    result: Result<Value, Trouble>,
+    /// Whether the error may be caused by a wrong assumption about the kind's URL.
+    needs_discovery: bool,
 }
 
-/// Asks for every object.
-pub(super) async fn all(cluster: &Cluster, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
-    cluster.discovery.learn(&cluster.wire, requests.iter().map(|request| &request.id)).await;
-    let given = together(requests.iter().map(|request| one(cluster, request))).await;
-    let (doubtful, mut given): (Vec<Given>, Vec<Given>) = given.into_iter().partition(|given| given.is_doubtful);
-    cluster.discovery.ask(&cluster.wire, doubtful.iter().map(|given| given.request.id.api_version())).await;
-    // What is not stored stays undone: asking once more does no harm.
-    given.extend(together(doubtful.into_iter().map(|given| one(cluster, given.request))).await);
-    given.into_iter().map(|given| (given.request.id.clone(), given.answer)).collect()
+pub(super) async fn apply_all(
+    client: &Cluster,
+    requests: &[DryRunRequest],
+) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
+    client.discovery.fetch_unknown(&client.transport, requests.iter().map(|request| &request.id)).await;
+    let outcomes = run_concurrently(requests.iter().map(|request| locate_and_apply(client, request))).await;
+    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) =
+        outcomes.into_iter().partition(|outcome| outcome.needs_discovery);
+
+    // A dry run stores nothing, so it is safe to repeat after discovery.
+    let versions = unconfirmed.iter().map(|outcome| outcome.request.id.api_version());
+    client.discovery.fetch(&client.transport, versions).await;
+    let retries = unconfirmed.into_iter().map(|outcome| locate_and_apply(client, outcome.request));
+    outcomes.extend(run_concurrently(retries).await);
+
+    outcomes.into_iter().map(|outcome| (outcome.request.id.clone(), outcome.result)).collect()
 }
 
-/// Asks for one object.
-async fn one<'a>(cluster: &Cluster, request: &'a DryRunRequest) -> Given<'a> {
-    let id = &request.id;
-    let (answer, is_doubtful) = match locate::object(cluster, id) {
-        Ok(Some(located)) => apply(&cluster.wire, request, &located).await,
-        Ok(None) => {
-            let trouble = Trouble { reason: Reason::Rejected, ..locate::not_served(id) };
-            (Err(trouble.hint("apply its CustomResourceDefinition first")), false)
-        }
-        Err(trouble) => (Err(trouble), false),
+async fn locate_and_apply<'a>(client: &Cluster, request: &'a DryRunRequest) -> DryRunOutcome<'a> {
+    let error = match locate::object(client, &request.id) {
+        Ok(Some(address)) => return apply(&client.transport, request, &address).await,
+        Ok(None) => Trouble { reason: Reason::Rejected, ..locate::not_served(&request.id) }
+            .hint("apply its CustomResourceDefinition first"),
+        Err(error) => error,
     };
-    Given { request, answer, is_doubtful }
+    DryRunOutcome { request, result: Err(error), needs_discovery: false }
 }
 
-/// Sends one apply that writes nothing; returns its answer, and whether that can mean that the kind lives elsewhere.
-async fn apply(wire: &Wire, request: &DryRunRequest, located: &Located) -> (Result<Value, Trouble>, bool) {
-    let path = format!("{}?dryRun=All&fieldManager={}&force=true", located.path, segment(&request.manager));
-    let call = Call::send("PATCH", path, "application/apply-patch+yaml", &body(request, located));
-    let sure = |trouble| (Err(trouble), false);
-    match wire.ask(&call, &located.label("patch", &request.id, Redactor::sent(&request.object))).await {
-        Reply::Value(value) => (located.claim(value, &request.id, How::Whole), false),
-        Reply::Trouble(trouble) => sure(trouble),
-        Reply::NotServed => (Err(Trouble { hint: None, ..no_api_server() }), located.is_guess),
-        Reply::Missing(details) => match absent(&details, &request.id, located) {
-            Err(trouble) => (Err(trouble), located.is_guess),
-            Ok(Absence::Namespace) => sure(missing_namespace(located.namespace.as_deref().unwrap_or_default())),
-            Ok(_) => sure(Trouble::new(Reason::CannotTell, "the object was deleted during the request")),
+async fn apply<'a>(transport: &Transport, request: &'a DryRunRequest, address: &ObjectAddress) -> DryRunOutcome<'a> {
+    let path = format!("{}?dryRun=All&fieldManager={}&force=true", address.path, segment(&request.manager));
+    let patch = ApiRequest::with_body("PATCH", path, "application/apply-patch+yaml", &apply_body(request, address));
+    let label = address.label("patch", &request.id, Redactor::sent(&request.object));
+    let unexplained_404 = |error| DryRunOutcome { request, result: Err(error), needs_discovery: address.is_assumed };
+
+    let result = match transport.execute(&patch, &label).await {
+        ApiResponse::Value(value) => address.validate_object(value, &request.id, How::Whole),
+        ApiResponse::Error(error) => Err(error),
+        ApiResponse::Bare404 => return unexplained_404(Trouble { hint: None, ..not_an_api_server() }),
+        ApiResponse::NotFound(details) => match classify_not_found(&details, &request.id, address) {
+            Err(error) => return unexplained_404(error),
+            Ok(Absence::Namespace) => Err(missing_namespace(address.namespace.as_deref().unwrap_or_default())),
+            Ok(_) => Err(Trouble::new(Reason::CannotTell, "the object was deleted during the request")),
         },
-    }
+    };
+    DryRunOutcome { request, result, needs_discovery: false }
 }
 
-/// Returns what is sent: the object in its place, without what only a server writes.
-fn body(request: &DryRunRequest, located: &Located) -> Value {
+/// Returns the object with the namespace of `address` and without the metadata that the server sets.
+fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
     let mut object = request.object.clone();
     if let Some(Value::Object(metadata)) = object.get_mut("metadata") {
-        for written in ["managedFields", "resourceVersion", "uid", "generation", "creationTimestamp"] {
-            metadata.remove(written);
+        for field in ["managedFields", "resourceVersion", "uid", "generation", "creationTimestamp"] {
+            metadata.remove(field);
         }
-        match &located.namespace {
+        match &address.namespace {
             Some(namespace) => metadata.insert("namespace".to_owned(), namespace.as_str().into()),
             None => metadata.remove("namespace"),
         };
@@ -92,10 +93,12 @@ fn body(request: &DryRunRequest, located: &Located) -> Value {
     object
 }
 
-/// Returns that the namespace has to be there first.
 pub(super) fn missing_namespace(namespace: &str) -> Trouble {
-    let trouble = Trouble::new(Reason::Rejected, format!("namespace `{namespace}` does not exist"));
-    kubectl("create", ("namespace", namespace, None)).into_iter().fold(trouble, Trouble::hint)
+    let error = Trouble::new(Reason::Rejected, format!("namespace `{namespace}` does not exist"));
+    match kubectl_command("create", "namespace", namespace, None) {
+        Some(command) => error.hint(command),
+        None => error,
+    }
 }
 
 #[cfg(test)]
@@ -103,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_name_of_a_namespace_does_not_act_in_a_hint() {
+    fn a_namespace_cannot_inject_commands_or_flags_into_the_hint() {
         let hint = |namespace: &str| missing_namespace(namespace).hint_text();
         assert_eq!(hint("pxc").as_deref(), Some("kubectl create namespace pxc"));
         assert_eq!(hint("a; reboot").as_deref(), Some("kubectl create namespace 'a; reboot'"));

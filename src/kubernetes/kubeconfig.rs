@@ -1,60 +1,60 @@
-//! The kubeconfig: which files it comes from, which context is chosen, and whether what the context names is there.
-//! Must never quote a line of it: a line can hold a token; nor leave a forge's token to the programs that it names.
+//! Reads and merges kubeconfig files, and selects a context.
+//!
+//! Errors never quote the files, because any line may contain a token.
 
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use kube::config::{AuthInfo, Kubeconfig, KubeconfigError};
 
-use super::fault;
+use super::config_error;
 use crate::failure::{Failure, refused};
 use crate::model::name::nearest;
-use crate::model::shell::quoted;
 use crate::redact::FORGE_TOKENS;
+use crate::suggestion::{Hint, placeholder};
 
-/// A kubeconfig that was read.
-pub(super) struct Chosen {
-    /// What it says.
+pub(super) struct LoadedKubeconfig {
     pub(super) content: Kubeconfig,
-    /// The files, for people.
-    pub(super) named: String,
+    /// The paths, formatted for messages.
+    pub(super) file_names: String,
 }
 
-/// Reads one file, or those of several that are there: as for kubectl, the first word stands.
-pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<Chosen> {
+/// Merges the files as kubectl does: the first value wins, and missing files are skipped if several are given.
+pub(super) fn read(paths: &[PathBuf]) -> anyhow::Result<LoadedKubeconfig> {
     let names =
         |paths: &[&PathBuf]| paths.iter().map(|path| format!("`{}`", path.display())).collect::<Vec<_>>().join(", ");
-    let there: Vec<&PathBuf> = paths.iter().filter(|path| paths.len() == 1 || path.exists()).collect();
-    if there.is_empty() {
-        let fact = format!("none of {} exists", names(&paths.iter().collect::<Vec<_>>()));
-        return Err(refused(fact).hint("--kubeconfig FILE").into());
+    let existing: Vec<&PathBuf> = paths.iter().filter(|path| paths.len() == 1 || path.exists()).collect();
+    if existing.is_empty() {
+        let message = format!("none of {} exists", names(&paths.iter().collect::<Vec<_>>()));
+        return Err(refused(message).hint(Hint::flag("--kubeconfig", placeholder("FILE"))).into());
     }
     let mut content = Kubeconfig::default();
-    for path in &there {
-        let merged = file(path).and_then(|next| content.merge(next).map_err(|error| refused(error.to_string())));
+    for path in &existing {
+        let merged = read_file(path).and_then(|next| content.merge(next).map_err(|error| refused(error.to_string())));
         content = merged.with_context(|| format!("failed to read kubeconfig `{}`", path.display()))?;
     }
-    Ok(Chosen { content, named: names(&there) })
+    Ok(LoadedKubeconfig { content, file_names: names(&existing) })
 }
 
-/// Reads a file.
-fn file(path: &Path) -> Result<Kubeconfig, Failure> {
+fn read_file(path: &Path) -> Result<Kubeconfig, Failure> {
     let mut content = Kubeconfig::read_from(path).map_err(|error| match error {
         KubeconfigError::ReadConfig(error, _) if error.kind() == std::io::ErrorKind::NotFound => {
-            refused("no such file").hint("--kubeconfig FILE")
+            refused("no such file").hint(Hint::flag("--kubeconfig", placeholder("FILE")))
         }
-        KubeconfigError::ReadConfig(error, _) => refused(fault::io(&error)).hint("--kubeconfig FILE"),
-        error => fault::kubeconfig(&error),
+        KubeconfigError::ReadConfig(error, _) => {
+            refused(config_error::describe_io_error(&error)).hint(Hint::flag("--kubeconfig", placeholder("FILE")))
+        }
+        error => config_error::from_kubeconfig_error(&error),
     })?;
-    content.auth_infos.iter_mut().filter_map(|user| user.auth_info.as_mut()).for_each(shield);
+    content.auth_infos.iter_mut().filter_map(|user| user.auth_info.as_mut()).for_each(hide_forge_tokens);
     Ok(content)
 }
 
-/// Keeps the tokens of forges from the programs that give a user's credentials, but for one that the kubeconfig sets itself.
-fn shield(user: &mut AuthInfo) {
+/// Removes the Git forge tokens from the environment of credential plugins, unless the kubeconfig sets them itself.
+fn hide_forge_tokens(user: &mut AuthInfo) {
     if let Some(exec) = &mut user.exec {
-        let own: Vec<&String> = exec.env.iter().flatten().filter_map(|variable| variable.get("name")).collect();
-        let dropped = FORGE_TOKENS.into_iter().filter(|name| !own.iter().any(|own| *own == name));
+        let explicit: Vec<&String> = exec.env.iter().flatten().filter_map(|variable| variable.get("name")).collect();
+        let dropped = FORGE_TOKENS.into_iter().filter(|name| !explicit.iter().any(|explicit| *explicit == name));
         exec.drop_env.get_or_insert_default().extend(dropped.map(str::to_owned));
     }
     if let Some(provider) = &mut user.auth_provider {
@@ -63,55 +63,58 @@ fn shield(user: &mut AuthInfo) {
     }
 }
 
-/// The context that is used.
-pub(super) struct Used {
+pub(super) struct SelectedContext {
     pub(super) name: String,
     /// The credential plugin of its user.
     pub(super) plugin: Option<String>,
-    /// Whether its cluster says which proxy leads to it.
+    /// Whether its cluster sets `proxy-url`.
     pub(super) has_proxy: bool,
 }
 
-impl Chosen {
-    /// Returns the context to use, by its name or the current one; all it names is there.
-    pub(super) fn context(&self, wanted: Option<&str>) -> Result<Used, Failure> {
+impl LoadedKubeconfig {
+    /// Returns the requested or else the current context, after checking that its cluster and user are defined.
+    pub(super) fn context(&self, requested: Option<&str>) -> Result<SelectedContext, Failure> {
         let Kubeconfig { contexts, clusters, auth_infos, current_context, .. } = &self.content;
         let current = current_context.as_deref().filter(|name| !name.is_empty());
-        let name = wanted.or(current).ok_or_else(|| self.other_context("", "it has no current context"))?;
+        let name = requested.or(current).ok_or_else(|| self.context_error("", "it has no current context"))?;
         let context = contexts.iter().find(|context| context.name == name).and_then(|found| found.context.as_ref());
-        let context = context.ok_or_else(|| self.other_context(name, &format!("it has no context `{name}`")))?;
-        let named = &context.cluster;
-        let cluster = clusters.iter().find(|cluster| cluster.name == *named).and_then(|found| found.cluster.as_ref());
+        let context = context.ok_or_else(|| self.context_error(name, &format!("it has no context `{name}`")))?;
+
+        let cluster_name = &context.cluster;
+        let cluster =
+            clusters.iter().find(|cluster| cluster.name == *cluster_name).and_then(|found| found.cluster.as_ref());
         let cluster = cluster.ok_or_else(|| {
-            self.other_context(name, &format!("context `{name}` uses cluster `{named}`, which it does not have"))
+            self.context_error(name, &format!("context `{name}` uses cluster `{cluster_name}`, which it does not have"))
         })?;
         if cluster.server.as_deref().unwrap_or_default().is_empty() {
-            return Err(refused(format!("cluster `{named}` has no `server`")).hint("server: https://HOST:PORT"));
+            return Err(refused(format!("cluster `{cluster_name}` has no `server`")).hint("server: https://HOST:PORT"));
         }
         let plugin = match context.user.as_deref().filter(|user| !user.is_empty()) {
             None => None,
             Some(user) => {
-                let known = auth_infos.iter().find(|known| known.name == user).ok_or_else(|| {
-                    self.other_context(name, &format!("context `{name}` uses user `{user}`, which it does not have"))
+                let entry = auth_infos.iter().find(|entry| entry.name == user).ok_or_else(|| {
+                    self.context_error(name, &format!("context `{name}` uses user `{user}`, which it does not have"))
                 })?;
-                known.auth_info.as_ref().and_then(|user| user.exec.as_ref()?.command.clone())
+                entry.auth_info.as_ref().and_then(|user| user.exec.as_ref()?.command.clone())
             }
         };
         let has_proxy = cluster.proxy_url.as_deref().is_some_and(|proxy| !proxy.is_empty());
-        Ok(Used { name: name.to_owned(), plugin, has_proxy })
+        Ok(SelectedContext { name: name.to_owned(), plugin, has_proxy })
     }
 
-    /// Returns that another context than `name` is needed, with those that there are.
-    fn other_context(&self, name: &str, fact: &str) -> Failure {
+    /// Reports that context `name` is unusable, lists all contexts, and suggests the most similar other one.
+    fn context_error(&self, name: &str, message: &str) -> Failure {
         let names: Vec<&str> = self.content.contexts.iter().map(|context| context.name.as_str()).collect();
         if names.is_empty() {
-            return refused(format!("{fact}; it has no contexts")).hint("--kubeconfig FILE");
+            return refused(format!("{message}; it has no contexts"))
+                .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
         }
         let mut others = names.iter().copied().filter(|other| *other != name);
-        let hint = nearest(name, others.clone())
-            .or(others.next())
-            .map_or("--kubeconfig FILE".to_owned(), |other| format!("--context {}", quoted(other)));
-        refused(format!("{fact}; it has `{}`", names.join("`, `"))).hint(hint)
+        let hint = match nearest(name, others.clone()).or(others.next()) {
+            Some(other) => Hint::flag("--context", other),
+            None => Hint::flag("--kubeconfig", placeholder("FILE")),
+        };
+        refused(format!("{message}; it has `{}`", names.join("`, `"))).hint(hint)
     }
 }
 
@@ -120,9 +123,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_program_of_a_user_gets_a_forge_s_token_that_the_kubeconfig_does_not_set() {
-        let keep = tempfile::tempdir().unwrap();
-        let path = keep.path().join("kubeconfig");
+    fn credential_plugins_do_not_inherit_forge_tokens() {
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("kubeconfig");
         let exec =
             "{apiVersion: client.authentication.k8s.io/v1, command: glab, env: [{name: GITLAB_TOKEN, value: own}]}";
         let provider = "{name: gcp, config: {cmd-path: gcloud, cmd-drop-env: PYTHONPATH}}";

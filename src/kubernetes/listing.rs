@@ -1,55 +1,62 @@
-//! Objects of a kind that nobody knows by name: all that a namespace, or the cluster, holds of them, page by page.
-//! Must never list Secrets, never hand on half a list as a whole one, and never take a kind that may not be read for one
-//! that is not served.
+//! Lists the objects of a kind, following pagination.
+//!
+//! An incomplete list is an error, and a forbidden kind is never reported as not served. Secrets are never listed.
 
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
 use super::Cluster;
-use super::answer::{self, Label, Reply, no_api_server};
-use super::discovery::Resource;
+use super::discovery::ServedResource;
 use super::locate;
-use super::wire::{Call, IN_FLIGHT, Turns, Wire};
+use super::response::{self, ApiResponse, RequestLabel, not_an_api_server};
+use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, Transport};
 use crate::model::live::{Reason, Scope, Trouble};
 use crate::model::object::{ObjectId, api_version};
 use crate::model::percent::segment;
 
-/// How many objects one answer holds.
-pub(super) const PAGE: usize = 500;
-/// How often a list is begun again whose rest the server no longer knows.
-const BEGINNINGS: usize = 3;
+pub(super) const PAGE_SIZE: usize = 500;
+/// How often a list is started if its continue token keeps expiring.
+const MAX_ATTEMPTS: usize = 3;
 
-/// Which objects.
+/// Selects the objects to list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
+// RENAME: ListRequest
 pub struct Listing {
     /// API group, empty for core kinds.
     pub group: String,
     /// API version without the group.
     pub version: String,
-    /// Kind.
     pub kind: String,
-    /// The namespace that holds them; all where it is `None`.
+    /// `None` selects all namespaces.
     pub namespace: Option<String>,
-    /// What their labels say, as `kubectl --selector` takes it.
+    /// A label selector, as for `kubectl --selector`.
+    // RENAME: label_selector
     pub selector: Option<String>,
-    /// What their fields say, as `kubectl --field-selector` takes it.
+    /// A field selector, as for `kubectl --field-selector`.
+    // RENAME: field_selector
     pub fields: Option<String>,
 }
 
-/// The objects of a list, or why they are not known.
+// RENAME: ListResult
 pub type Listed = Result<Vec<Value>, Trouble>;
 
-/// One answer.
-pub(super) struct Page {
+pub(super) struct ListPage {
     pub(super) items: Vec<Value>,
-    /// What asks for the next answer; empty after the last.
-    pub(super) next: String,
-    /// How many objects follow, where the server says it.
-    pub(super) left: usize,
+    /// Empty on the last page.
+    pub(super) continue_token: String,
+    /// The server's `remainingItemCount`, or 0 if it sent none.
+    pub(super) remaining: usize,
+}
+
+struct ListOutcome {
+    result: Listed,
+    /// Whether the error may mean that the kind is not served.
+    needs_discovery: bool,
 }
 
 impl Listing {
-    /// Returns every object of a group, a version and a kind in a namespace.
+    /// Selects all objects of a kind in a namespace.
+    // RENAME: in_namespace
     pub fn within((group, version, kind): (&str, &str, &str), namespace: &str) -> Self {
         Self {
             group: group.to_owned(),
@@ -60,110 +67,125 @@ impl Listing {
         }
     }
 
-    /// Returns the identity that its objects share, without a name.
+    /// Returns an id with an empty name, for looking up the kind.
     fn id(&self) -> ObjectId {
         let Self { group, version, kind, namespace, .. } = self.clone();
         ObjectId { group, version, kind, namespace, name: String::new() }
     }
 }
 
-/// Reads every list, each with its own result.
-pub(super) async fn all(cluster: &Cluster, listings: &[Listing]) -> Vec<Listed> {
-    let ids: Vec<ObjectId> = listings.iter().map(Listing::id).collect();
-    cluster.discovery.learn(&cluster.wire, ids.iter()).await;
-    let turns = Turns::of(listings.len());
-    let reads = listings.iter().zip(&ids).map(|(listing, id)| turns.take(one(cluster, listing, id)));
-    let read: Vec<(Listed, bool)> = stream::iter(reads).buffered(IN_FLIGHT).collect().await;
-    let doubtful = ids.iter().zip(&read).filter(|(_, (_, is_doubtful))| *is_doubtful).map(|(id, _)| id.api_version());
-    cluster.discovery.ask(&cluster.wire, doubtful).await;
-    let settle = |(id, (objects, is_doubtful)): (&ObjectId, (Listed, bool))| match objects {
-        Err(_) if is_doubtful && matches!(cluster.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
-        // A 404 counts as absent only if discovery confirms it.
-        Err(trouble) if is_doubtful && trouble.reason == Reason::Absent => {
-            Err(Trouble { reason: Reason::CannotTell, ..trouble })
-        }
-        objects => objects,
-    };
-    ids.iter().zip(read).map(settle).collect()
+/// Runs the requests concurrently and returns their results in the same order.
+pub(super) async fn list_all(client: &Cluster, requests: &[Listing]) -> Vec<Listed> {
+    let ids: Vec<ObjectId> = requests.iter().map(Listing::id).collect();
+    client.discovery.fetch_unknown(&client.transport, ids.iter()).await;
+
+    let limiter = ConnectionLimiter::new(requests.len());
+    let reads = requests.iter().zip(&ids).map(|(request, id)| limiter.run(list_one(client, request, id)));
+    let outcomes: Vec<ListOutcome> = stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await;
+
+    let unconfirmed = ids.iter().zip(&outcomes).filter(|(_, outcome)| outcome.needs_discovery);
+    client.discovery.fetch(&client.transport, unconfirmed.map(|(id, _)| id.api_version())).await;
+
+    ids.iter().zip(outcomes).map(|(id, outcome)| apply_discovery(client, id, outcome)).collect()
 }
 
-/// Reads one list; returns it, and whether that can mean that the kind is not served.
-async fn one(cluster: &Cluster, listing: &Listing, id: &ObjectId) -> (Listed, bool) {
-    if id.is_secret() {
-        let fact = "Secrets are never listed: each is asked for by its name";
-        return (Err(Trouble::new(Reason::NotAsked, fact)), false);
+/// Reports a kind as absent only if discovery confirms that it is not served.
+fn apply_discovery(client: &Cluster, id: &ObjectId, outcome: ListOutcome) -> Listed {
+    if !outcome.needs_discovery {
+        return outcome.result;
     }
-    let Resource { plural, scope, is_guess } = match cluster.discovery.resource(id) {
-        Ok(Some(found)) => found,
-        Ok(None) => return (Err(locate::not_served(id)), false),
-        Err(trouble) => return (Err(trouble), false),
-    };
-    let namespace = listing.namespace.clone().filter(|_| scope == Scope::Namespaced);
-    let path = locate::place(id, &plural, namespace.as_deref());
-    let label = Label::read("list", locate::resource(id, &plural), namespace);
-    let objects = whole(&cluster.wire, listing, &path, &label).await;
-    let reason = objects.as_ref().err().map(|trouble| trouble.reason);
-    (objects, reason == Some(Reason::Absent) || is_guess && reason == Some(Reason::Forbidden))
+
+    match outcome.result {
+        Err(_) if matches!(client.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
+        Err(error) if error.reason == Reason::Absent => Err(Trouble { reason: Reason::CannotTell, ..error }),
+        result => result,
+    }
 }
 
-/// Reads all pages of a list.
-async fn whole(wire: &Wire, listing: &Listing, path: &str, label: &Label) -> Listed {
-    let Listing { kind, selector, fields, .. } = listing;
-    let version = api_version(&listing.group, &listing.version);
+async fn list_one(client: &Cluster, request: &Listing, id: &ObjectId) -> ListOutcome {
+    let failed = |error| ListOutcome { result: Err(error), needs_discovery: false };
+    if id.is_secret() {
+        return failed(Trouble::new(Reason::NotAsked, "Secrets are never listed: each is asked for by its name"));
+    }
+    let ServedResource { plural, scope, is_assumed } = match client.discovery.resource(id) {
+        Ok(Some(resource)) => resource,
+        Ok(None) => return failed(locate::not_served(id)),
+        Err(error) => return failed(error),
+    };
+    let namespace = request.namespace.clone().filter(|_| scope == Scope::Namespaced);
+    let path = locate::collection_path(id, &plural, namespace.as_deref());
+    let label = RequestLabel::new("list", locate::resource(id, &plural), namespace);
+    let objects = fetch_all_pages(&client.transport, request, &path, &label).await;
+
+    let reason = objects.as_ref().err().map(|error| error.reason);
+    let needs_discovery = reason == Some(Reason::Absent) || (is_assumed && reason == Some(Reason::Forbidden));
+    ListOutcome { result: objects, needs_discovery }
+}
+
+async fn fetch_all_pages(transport: &Transport, request: &Listing, path: &str, label: &RequestLabel) -> Listed {
+    let Listing { kind, selector, fields, .. } = request;
+    let version = api_version(&request.group, &request.version);
     let parameter = |name: &str, value: &str| format!("&{name}={}", segment(value));
-    let narrowed = selector.iter().map(|text| parameter("labelSelector", text));
-    let narrowed: String = narrowed.chain(fields.iter().map(|text| parameter("fieldSelector", text))).collect();
+    let selectors = selector.iter().map(|text| parameter("labelSelector", text));
+    let selectors: String = selectors.chain(fields.iter().map(|text| parameter("fieldSelector", text))).collect();
+
     let mut objects = Vec::new();
-    let mut next = String::new();
-    let mut beginnings = 1;
+    let mut continue_token = String::new();
+    let mut attempts = 1;
     loop {
-        let more = if next.is_empty() { String::new() } else { parameter("continue", &next) };
-        let answer = wire.send(&Call::get(format!("{path}?limit={PAGE}{narrowed}{more}"))).await?;
-        // The server forgets the rest of a list after some minutes.
-        if answer.code == 410 && !next.is_empty() && beginnings < BEGINNINGS {
-            (objects, next, beginnings) = (Vec::new(), String::new(), beginnings + 1);
+        let continuation =
+            if continue_token.is_empty() { String::new() } else { parameter("continue", &continue_token) };
+        let response =
+            transport.send(&ApiRequest::get(format!("{path}?limit={PAGE_SIZE}{selectors}{continuation}"))).await?;
+        // A continue token expires after a few minutes. The list then has to start again.
+        if response.code == 410 && !continue_token.is_empty() && attempts < MAX_ATTEMPTS {
+            objects.clear();
+            continue_token.clear();
+            attempts += 1;
             continue;
         }
-        let page = page(answer::read(&answer, label), kind, &version)?;
+        let page = parse_page(response::classify(&response, label), kind, &version)?;
         for item in page.items {
-            objects.push(known(item, listing, &version).ok_or_else(|| no_list(kind))?);
+            objects.push(complete_item(item, request, &version).ok_or_else(|| not_a_list(kind))?);
         }
-        if page.next.is_empty() {
+        if page.continue_token.is_empty() {
             return Ok(objects);
         }
-        next = page.next;
+        continue_token = page.continue_token;
     }
 }
 
-/// Returns an answer as a page of a list, where it is one.
-pub(super) fn page(reply: Reply, kind: &str, version: &str) -> Result<Page, Trouble> {
-    let mut value = match reply {
-        Reply::Missing(_) | Reply::NotServed => return Err(Trouble { reason: Reason::Absent, ..no_api_server() }),
-        Reply::Trouble(trouble) => return Err(trouble),
-        Reply::Value(value) => value,
+pub(super) fn parse_page(response: ApiResponse, kind: &str, version: &str) -> Result<ListPage, Trouble> {
+    let mut value = match response {
+        ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
+            return Err(Trouble { reason: Reason::Absent, ..not_an_api_server() });
+        }
+        ApiResponse::Error(error) => return Err(error),
+        ApiResponse::Value(value) => value,
     };
     let is_list = value["kind"] == format!("{kind}List").as_str() && value["apiVersion"] == version;
-    // An answer that is a text or a list has no fields to be taken. No objects may be written as null.
+    // Mutable indexing would panic if the response is not an object. An empty list may have `items: null`.
     let items = match value.get_mut("items").map(Value::take).unwrap_or_default() {
         Value::Array(items) if is_list => items,
         Value::Null if is_list => Vec::new(),
-        _ => return Err(no_list(kind)),
+        _ => return Err(not_a_list(kind)),
     };
     let metadata = &value["metadata"];
-    let left = metadata["remainingItemCount"].as_u64().and_then(|left| usize::try_from(left).ok()).unwrap_or(0);
-    Ok(Page { items, next: metadata["continue"].as_str().unwrap_or_default().to_owned(), left })
+    let remaining =
+        metadata["remainingItemCount"].as_u64().and_then(|remaining| usize::try_from(remaining).ok()).unwrap_or(0);
+    Ok(ListPage { items, continue_token: metadata["continue"].as_str().unwrap_or_default().to_owned(), remaining })
 }
 
-/// Returns that an answer is something else than a list of a kind.
-fn no_list(kind: &str) -> Trouble {
+fn not_a_list(kind: &str) -> Trouble {
     Trouble::new(Reason::CannotTell, format!("the answer is not a list of `{kind}`"))
 }
 
-/// Returns an item with the kind that Kubernetes says once for all; `None` where it is no object of the list.
-fn known(mut item: Value, listing: &Listing, version: &str) -> Option<Value> {
+/// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not match the request.
+fn complete_item(mut item: Value, request: &Listing, version: &str) -> Option<Value> {
     let namespace = item["metadata"]["namespace"].as_str();
-    let is_there = listing.namespace.as_deref().is_none_or(|wanted| namespace.is_none_or(|found| found == wanted));
-    let fields = item.as_object_mut().filter(|_| is_there)?;
-    let mut is = |field: &str, text: &str| *fields.entry(field).or_insert_with(|| text.into()) == text;
-    (is("apiVersion", version) && is("kind", &listing.kind)).then_some(item)
+    let is_in_namespace =
+        request.namespace.as_deref().is_none_or(|wanted| namespace.is_none_or(|found| found == wanted));
+    let fields = item.as_object_mut().filter(|_| is_in_namespace)?;
+    let mut default_and_check = |field: &str, text: &str| *fields.entry(field).or_insert_with(|| text.into()) == text;
+    (default_and_check("apiVersion", version) && default_and_check("kind", &request.kind)).then_some(item)
 }

@@ -1,106 +1,111 @@
-//! Logs of containers, block by block: a log of any size passes through the memory of one block.
-//! Must never take a log that broke off for a whole one, nor what another server sends for a log.
+//! Streams container logs, so that memory use does not depend on their size.
+//!
+//! An interrupted stream is an error, and so is a response with another media type, such as a proxy's HTML page.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
 
 use futures_util::{StreamExt as _, stream};
 
-use super::answer::{self, Label, Reply, no_api_server};
-use super::wire::{Answer, Call, IN_FLIGHT, Turns, Wire};
+use super::response::{self, ApiResponse, RequestLabel, not_an_api_server};
+use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, RawResponse, Transport};
 use crate::model::live::{Reason, Trouble};
 use crate::model::percent::segment;
 
-/// What API servers call a log.
-const MEDIA: &str = "text/plain";
-/// What is asked for: refusals come as JSON, and an API server that is asked for text alone refuses the question itself.
+const LOG_MEDIA_TYPE: &str = "text/plain";
+/// Errors are JSON, and the API server rejects a request that accepts only `text/plain`.
 const ACCEPT: &str = "application/json, */*";
 
-/// Which run of a container.
+/// Selects an instance of a container that may have restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: ContainerInstance
 pub enum Run {
-    /// The one that runs, or the last one.
+    /// The running or most recent instance.
     Current,
-    /// The one before.
+    /// The instance before the last restart, as with `kubectl logs --previous`.
     Previous,
 }
 
-/// Which log, and how much of it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LogRequest {
-    /// The namespace of the pod.
     pub namespace: String,
-    /// The pod.
     pub pod: String,
-    /// The container.
     pub container: String,
-    /// Which run of it.
+    // RENAME: instance
     pub run: Run,
-    /// The most lines that the server sends: the last ones.
+    /// Makes the server send only this many lines from the end.
     pub tail_lines: Option<u64>,
-    /// The most bytes that [`super::Cluster::log`] keeps: the last ones.
+    /// How many bytes from the end `KubeClient::log` keeps.
     pub limit_bytes: usize,
 }
 
 impl LogRequest {
-    /// Returns what asks for it.
-    fn call(&self) -> Call {
+    fn to_api_request(&self) -> ApiRequest {
         let Self { namespace, pod, container, .. } = self;
         let path = format!("/api/v1/namespaces/{}/pods/{}/log", segment(namespace), segment(pod));
         let previous = if self.run == Run::Previous { "&previous=true" } else { "" };
         let tail = self.tail_lines.map(|lines| format!("&tailLines={lines}")).unwrap_or_default();
         let path = format!("{path}?container={}{previous}{tail}", segment(container));
-        Call { accept: ACCEPT, ..Call::get(path) }
+        ApiRequest { accept: ACCEPT, ..ApiRequest::get(path) }
     }
 }
 
-/// Reads logs, giving their blocks away with the number of the log.
-pub(super) async fn all(
-    wire: &Wire,
+/// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes of its log.
+pub(super) async fn stream_all(
+    transport: &Transport,
     requests: &[LogRequest],
-    take: &mut dyn FnMut(usize, &[u8]),
+    on_chunk: &mut dyn FnMut(usize, &[u8]),
 ) -> Vec<Result<(), Trouble>> {
-    let turns = Turns::of(requests.len());
-    let take = RefCell::new(take);
-    let reads = requests.iter().enumerate().map(|(number, request)| {
-        let take = &take;
-        turns.take(async move { one(wire, request, &mut |block: &[u8]| take.borrow_mut()(number, block)).await })
+    let limiter = ConnectionLimiter::new(requests.len());
+    let on_chunk = RefCell::new(on_chunk);
+    let reads = requests.iter().enumerate().map(|(index, request)| {
+        let on_chunk = &on_chunk;
+        limiter.run(async move {
+            stream_one(transport, request, &mut |chunk: &[u8]| on_chunk.borrow_mut()(index, chunk)).await
+        })
     });
-    stream::iter(reads).buffered(IN_FLIGHT).collect().await
+    stream::iter(reads).buffered(MAX_IN_FLIGHT).collect().await
 }
 
-/// Reads one log whole, and keeps its end.
-pub(super) async fn end(wire: &Wire, request: &LogRequest) -> Result<Vec<u8>, Trouble> {
-    let mut kept: VecDeque<u8> = VecDeque::new();
-    one(wire, request, &mut |block: &[u8]| {
-        let block = &block[block.len().saturating_sub(request.limit_bytes)..];
-        let over = (kept.len() + block.len()).saturating_sub(request.limit_bytes);
-        kept.drain(..over);
-        kept.extend(block);
+/// Streams a log and returns its last `limit_bytes` bytes.
+pub(super) async fn read_tail(transport: &Transport, request: &LogRequest) -> Result<Vec<u8>, Trouble> {
+    let mut tail: VecDeque<u8> = VecDeque::new();
+    stream_one(transport, request, &mut |chunk: &[u8]| {
+        let chunk = &chunk[chunk.len().saturating_sub(request.limit_bytes)..];
+        let excess = (tail.len() + chunk.len()).saturating_sub(request.limit_bytes);
+        tail.drain(..excess);
+        tail.extend(chunk);
     })
     .await?;
-    Ok(kept.into())
+    Ok(tail.into())
 }
 
-/// Reads one log.
-async fn one(wire: &Wire, request: &LogRequest, take: &mut dyn FnMut(&[u8])) -> Result<(), Trouble> {
-    let answer = wire.pour(&request.call(), Some(MEDIA), take).await?;
-    if answer.code == 200 && answer.media == MEDIA { Ok(()) } else { Err(trouble(&answer, request)) }
+async fn stream_one(
+    transport: &Transport,
+    request: &LogRequest,
+    on_chunk: &mut dyn FnMut(&[u8]),
+) -> Result<(), Trouble> {
+    let response = transport.send_streaming(&request.to_api_request(), Some(LOG_MEDIA_TYPE), on_chunk).await?;
+    if response.code == 200 && response.media_type == LOG_MEDIA_TYPE {
+        Ok(())
+    } else {
+        Err(to_error(&response, request))
+    }
 }
 
-/// Returns why an answer is no log.
-fn trouble(answer: &Answer, request: &LogRequest) -> Trouble {
-    let label = Label::read("get", "pods/log".to_owned(), Some(request.namespace.clone()));
-    let no_log = |fact: String| Trouble::new(Reason::Absent, fact);
-    match answer::read(answer, &label) {
-        Reply::Missing(_) => no_log(format!("pod `{}/{}` is gone", request.namespace, request.pod)),
-        Reply::NotServed => no_api_server(),
-        Reply::Value(_) => Trouble::new(Reason::CannotTell, "the answer is JSON, not a log"),
-        // It has not started, or did not run before.
-        Reply::Trouble(trouble) if answer.code == 400 && trouble.reason == Reason::Rejected => {
-            let why = trouble.fact.split_once(": ").map_or(trouble.fact.as_str(), |(_, why)| why).to_owned();
-            no_log(format!("there is no log yet: {why}"))
+fn to_error(response: &RawResponse, request: &LogRequest) -> Trouble {
+    let label = RequestLabel::new("get", "pods/log".to_owned(), Some(request.namespace.clone()));
+    let no_log = |message: String| Trouble::new(Reason::Absent, message);
+    match response::classify(response, &label) {
+        ApiResponse::NotFound(_) => no_log(format!("pod `{}/{}` is gone", request.namespace, request.pod)),
+        ApiResponse::Bare404 => not_an_api_server(),
+        ApiResponse::Value(_) => Trouble::new(Reason::CannotTell, "the answer is JSON, not a log"),
+        // The container has not started, or has no previous instance.
+        ApiResponse::Error(error) if response.code == 400 && error.reason == Reason::Rejected => {
+            let status = serde_json::from_slice(&response.body).ok().as_ref().and_then(response::parse_status);
+            let server_message = status.map(|status| response::message_suffix(&status, &label)).unwrap_or_default();
+            no_log(format!("there is no log yet{server_message}"))
         }
-        Reply::Trouble(trouble) => trouble,
+        ApiResponse::Error(error) => error,
     }
 }

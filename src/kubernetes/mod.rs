@@ -1,27 +1,27 @@
-//! The cluster: one API server, read object by object, kind by kind and log by log, asked for dry runs, and watched for
-//! changes. The only room that knows `kube`.
+//! The Kubernetes adapter: reads, lists and watches objects, streams logs, and runs server-side dry runs.
 //!
-//! Wanted objects come in by identity, readings go out: what each is, that it is not there, or why nobody knows
-//! ([`crate::model::live`]). No async leaves this room: [`Cluster`] holds one runtime and waits. Must never write but
-//! what `write` makes on request, and never take a read that failed for an absence.
+//! Every read has one of three results: the object, a confirmed absence, or an error (see [`crate::model::live`]).
+//! A failed read is never reported as an absence. Only the `write` module changes the cluster.
+//!
+//! This is the only module that uses `kube`. Its public methods block; async code stays inside.
 
 mod access;
-mod answer;
+mod batch;
+mod config_error;
 mod discovery;
 mod dry_run;
-mod fault;
 mod forbidden;
-mod known;
+mod known_kinds;
 mod kubeconfig;
 mod listing;
-mod lists;
 mod locate;
 mod log;
 mod proxy;
 mod read;
+mod response;
+mod send_error;
 mod transport;
 mod watch;
-mod wire;
 mod write;
 
 use std::collections::BTreeMap;
@@ -35,55 +35,58 @@ use crate::failure::outside;
 use crate::model::live::{Reading, Scope, Trouble};
 use crate::model::object::ObjectId;
 pub use access::Access;
-use discovery::Discovery;
+use discovery::DiscoveryCache;
 pub use discovery::Documents;
 pub use dry_run::DryRunRequest;
 pub use listing::{Listed, Listing};
 pub use log::{LogRequest, Run};
+use transport::Transport;
 pub use watch::Watched;
-use wire::Wire;
 pub use write::Created;
 
-/// How much of an object is asked for.
+/// How much of an object to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ReadDetail
 pub enum How {
-    /// All of it.
     Whole,
-    /// `apiVersion`, `kind` and `metadata` alone; the API server does not send the rest.
+    /// Only `apiVersion`, `kind` and `metadata`. The API server does not send the rest.
     MetadataOnly,
 }
 
 /// An object to read.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ReadRequest
 pub struct Wanted {
-    /// Which; its reading has the same identity.
     pub id: ObjectId,
-    /// How much of it.
+    // RENAME: detail
     pub how: How,
 }
 
-/// One API server and the one runtime that talks to it.
+/// A blocking client for one API server.
+// RENAME: KubeClient
 pub struct Cluster {
-    /// `None` only while it is dropped.
+    /// `None` only during `drop`.
     runtime: Option<Runtime>,
-    /// The way to the server.
-    wire: Wire,
-    /// What the server said it serves.
-    discovery: Discovery,
-    /// For people.
-    described: String,
+    transport: Transport,
+    discovery: DiscoveryCache,
+    /// The context and the server, for messages.
+    description: String,
     context: Option<String>,
 }
 
 impl Cluster {
-    /// Reads the kubeconfig or the pod's service account and makes the client; asks the API server nothing.
+    /// Creates a client from the kubeconfig or the pod's service account. Sends no request.
     pub fn connect(access: &Access) -> anyhow::Result<Self> {
         let no_runtime = |error| outside(format!("no runtime for the cluster: {error}"));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
         match access::connect(access, &runtime) {
-            Ok(access::Connection { wire, described, context }) => {
-                Ok(Self { runtime: Some(runtime), wire, discovery: Discovery::default(), described, context })
-            }
+            Ok(access::Connection { transport, description, context }) => Ok(Self {
+                runtime: Some(runtime),
+                transport,
+                discovery: DiscoveryCache::default(),
+                description,
+                context,
+            }),
             Err(error) => {
                 runtime.shutdown_background();
                 Err(error)
@@ -91,14 +94,16 @@ impl Cluster {
         }
     }
 
-    /// Restarts the deadline, for callers that connect early and ask late.
+    /// Restarts the time limit, for callers that do other work between connecting and reading.
+    // RENAME: restart_deadline
     pub fn start_over(&mut self) {
-        self.wire.start_over();
+        self.transport.restart_deadline();
     }
 
     /// Sets the deadline for all requests from now on.
+    // RENAME: set_deadline
     pub fn give(&mut self, time: Duration) {
-        self.wire.give(time);
+        self.transport.set_deadline(time);
     }
 
     /// Returns the kubeconfig context, or `None` for the service account of a pod.
@@ -108,16 +113,17 @@ impl Cluster {
 
     /// Returns the context and the server, without credentials.
     pub fn describe(&self) -> String {
-        self.described.clone()
+        self.description.clone()
     }
 
-    /// Returns where the objects of each kind live; `None` where that could not be told, or the kind is not served.
+    /// Returns the scope of each object's kind, or `None` if discovery failed or the kind is not served.
     pub fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<Scope>> {
-        self.wait(self.discovery.learn(&self.wire, ids.iter()));
+        self.block_on(self.discovery.fetch_unknown(&self.transport, ids.iter()));
         self.scopes_so_far(ids)
     }
 
-    /// Returns where the objects of each kind live, as far as that was said by now; asks nothing.
+    /// Like [`Self::scopes`], but sends no request.
+    // RENAME: cached_scopes
     pub fn scopes_so_far(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<Scope>> {
         let scope = |id: &ObjectId| Some(self.discovery.resource(id).ok()??.scope);
         ids.iter().map(|id| (id.clone(), scope(id))).collect()
@@ -125,12 +131,13 @@ impl Cluster {
 
     /// Reads every object, each with its own result.
     pub fn read(&self, wanted: &[Wanted]) -> BTreeMap<ObjectId, Reading> {
-        self.wait(read::all(self, wanted))
+        self.block_on(read::read_all(self, wanted))
     }
 
     /// Reads objects and OpenAPI v3 documents at the same time.
+    // RENAME: read_with_schemas
     pub fn read_with(&self, wanted: &[Wanted], versions: &[String]) -> (BTreeMap<ObjectId, Reading>, Documents) {
-        self.wait(join(read::all(self, wanted), discovery::documents(&self.wire, versions)))
+        self.block_on(join(read::read_all(self, wanted), discovery::fetch_openapi_documents(&self.transport, versions)))
     }
 
     /// Returns all objects of a kind in a namespace or in the cluster.
@@ -138,74 +145,77 @@ impl Cluster {
         self.lists(std::slice::from_ref(listing)).remove(0)
     }
 
-    /// Reads lists at the same time, each with its own result, in the order of the question.
-    pub fn lists(&self, listings: &[Listing]) -> Vec<Listed> {
-        self.wait(listing::all(self, listings))
+    /// Runs list requests concurrently and returns their results in the same order.
+    // RENAME: list_all
+    pub fn lists(&self, requests: &[Listing]) -> Vec<Listed> {
+        self.block_on(listing::list_all(self, requests))
     }
 
     /// Reads objects by name and lists at the same time.
-    pub fn read_and_list(&self, wanted: &[Wanted], listings: &[Listing]) -> (BTreeMap<ObjectId, Reading>, Vec<Listed>) {
-        self.wait(join(read::all(self, wanted), listing::all(self, listings)))
+    pub fn read_and_list(&self, wanted: &[Wanted], requests: &[Listing]) -> (BTreeMap<ObjectId, Reading>, Vec<Listed>) {
+        self.block_on(join(read::read_all(self, wanted), listing::list_all(self, requests)))
     }
 
-    /// Returns the end of a log, at most as many bytes as are asked for.
+    /// Returns the last `limit_bytes` bytes of a log.
     pub fn log(&self, request: &LogRequest) -> Result<Vec<u8>, Trouble> {
-        self.wait(log::end(&self.wire, request))
+        self.block_on(log::read_tail(&self.transport, request))
     }
 
-    /// Reads logs at the same time, giving their blocks away with the number of the log as they come. What was given away
-    /// of a log that ends in trouble is its start.
-    pub fn logs(&self, requests: &[LogRequest], take: &mut dyn FnMut(usize, &[u8])) -> Vec<Result<(), Trouble>> {
-        self.wait(log::all(&self.wire, requests, take))
+    /// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes of its log.
+    /// If a result is an error, the chunks already delivered are only the start of that log.
+    // RENAME: stream_logs
+    pub fn logs(&self, requests: &[LogRequest], on_chunk: &mut dyn FnMut(usize, &[u8])) -> Vec<Result<(), Trouble>> {
+        self.block_on(log::stream_all(&self.transport, requests, on_chunk))
     }
 
-    /// Asks the API server what applying each object would make of it, and writes nothing.
+    /// Returns each object as server-side apply would store it, without changing the cluster.
     pub fn dry_run(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
-        self.wait(dry_run::all(self, requests))
+        self.block_on(dry_run::apply_all(self, requests))
     }
 
     /// Reads the OpenAPI v3 documents of API versions (`pxc.percona.com/v1`, `v1`).
+    // RENAME: openapi_documents
     pub fn documents(&self, versions: &[String]) -> Documents {
-        self.wait(discovery::documents(&self.wire, versions))
+        self.block_on(discovery::fetch_openapi_documents(&self.transport, versions))
     }
 
-    /// Waits until one of some objects changes, or the time is over: what changed has to be read. Who may not watch waits
-    /// until then.
-    pub fn changed(&self, watched: &[Watched], most: Duration) {
-        self.wait(watch::changed(self, watched, most));
+    /// Blocks until one of the objects changes, or for `max_wait`. Without permission to watch, it waits the full time.
+    // RENAME: wait_for_change
+    pub fn changed(&self, watched: &[Watched], max_wait: Duration) {
+        self.block_on(watch::wait_for_change(self, watched, max_wait));
     }
 
-    /// Makes an object, unless one of its name is there.
+    /// Creates an object unless one with its name exists.
     ///
     /// # Errors
-    /// The trouble, after which nobody knows whether it was made where the connection broke.
+    /// Fails if the request does. After a broken connection, the object may have been created anyway.
     pub fn create(&self, id: &ObjectId, object: &Value) -> Result<Created, Trouble> {
-        self.wait(write::create(self, id, object))
+        self.block_on(write::create(self, id, object))
     }
 
     /// Sets one annotation of an object.
     ///
     /// # Errors
-    /// The trouble.
+    /// Fails if the object does not exist or the request fails.
     pub fn annotate(&self, id: &ObjectId, name: &str, value: &str) -> Result<(), Trouble> {
-        self.wait(write::annotate(self, id, name, value))
+        self.block_on(write::annotate(self, id, name, value))
     }
 
-    /// Returns how many requests were sent so far, repeated ones included.
+    /// Returns the number of requests sent so far, including retries.
+    // RENAME: request_count
     pub fn requests(&self) -> usize {
-        self.wire.sent()
+        self.transport.sent()
     }
 
-    /// Drives a future to its end.
-    fn wait<T>(&self, future: impl Future<Output = T>) -> T {
+    fn block_on<T>(&self, future: impl Future<Output = T>) -> T {
         self.runtime.as_ref().expect("the runtime is there until the drop").block_on(future)
     }
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
-        // A name that is still being resolved, or a plugin that hangs, must not hold up the end of the program.
-        if let Some(runtime) = self.runtime.take() {
+        // A normal drop would wait for a DNS lookup or a credential plugin that hangs.
+        if let Some(runtime) = self.runtime.run() {
             runtime.shutdown_background();
         }
     }

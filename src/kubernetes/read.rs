@@ -1,156 +1,184 @@
-//! Reads of objects: those that one list gives, then each other object by itself, then the namespaces of those not there.
-//! Must never let one object's trouble hide another, and never call an object absent that an API server did not.
+//! Reads objects by id. Each object has its own result, so one error does not hide the other objects.
+//!
+//! Large groups are read in batches and the rest by name. An object only counts as absent if the API server says so.
+//! Its namespace is then looked up, to report whether that is missing too.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join;
 use kube::core::response::StatusDetails;
 
-use super::answer::{Reply, no_api_server};
-use super::locate::{self, Located};
-use super::wire::{Call, Turns, Wire, together};
-use super::{Cluster, How, Wanted, lists};
+use super::locate::{self, ObjectAddress};
+use super::response::{ApiResponse, not_an_api_server};
+use super::transport::{ApiRequest, ConnectionLimiter, Transport, run_concurrently};
+use super::{Cluster, How, Wanted, batch};
 use crate::model::live::{Absence, Reading, Reason, Trouble};
 use crate::model::object::ObjectId;
 use crate::model::percent::segment;
 use crate::redact::Redactor;
 
-/// What asks for metadata alone.
-const METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
+const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
-/// One object that was read.
-struct Read<'a> {
+/// A request whose URL has been resolved.
+#[derive(Clone)]
+pub(super) struct ObjectToRead<'a> {
+    pub(super) wanted: &'a Wanted,
+    pub(super) address: ObjectAddress,
+}
+
+struct ReadOutcome<'a> {
     wanted: &'a Wanted,
-    /// Where it was looked for.
-    located: Option<Located>,
+    /// `None` if no request could be sent.
+    address: Option<ObjectAddress>,
     reading: Reading,
-    /// Whether the reading can mean that its kind does not live where it was looked for.
-    is_doubtful: bool,
+    /// Whether the result may be caused by a wrong assumption about the kind's URL.
+    needs_discovery: bool,
 }
 
-/// Reads every object.
-pub(super) async fn all(cluster: &Cluster, wanted: &[Wanted]) -> BTreeMap<ObjectId, Reading> {
-    cluster.discovery.learn(&cluster.wire, wanted.iter().map(|wanted| &wanted.id)).await;
-    let (doubtful, mut read): (Vec<Read>, Vec<Read>) =
-        round(cluster, wanted).await.into_iter().partition(|read| read.is_doubtful);
-    read.extend(again(cluster, doubtful).await);
-    let gone = missing_namespaces(&cluster.wire, &read).await;
-    let settled = read.into_iter().map(|read| match read.absent_in() {
-        Some(namespace) if gone.contains(namespace) => (read.wanted.id.clone(), Reading::Absent(Absence::Namespace)),
-        _ => (read.wanted.id.clone(), read.reading),
-    });
-    settled.collect()
+pub(super) async fn read_all(client: &Cluster, requests: &[Wanted]) -> BTreeMap<ObjectId, Reading> {
+    client.discovery.fetch_unknown(&client.transport, requests.iter().map(|wanted| &wanted.id)).await;
+
+    let outcomes = read_once(client, requests).await;
+    let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) =
+        outcomes.into_iter().partition(|outcome| outcome.needs_discovery);
+    outcomes.extend(retry_after_discovery(client, unconfirmed).await);
+
+    let missing = missing_namespaces(&client.transport, &outcomes).await;
+    let mut results = BTreeMap::new();
+    for outcome in outcomes {
+        let result = match outcome.namespace_if_absent() {
+            Some(namespace) if missing.contains(namespace) => Reading::Absent(Absence::Namespace),
+            _ => outcome.reading,
+        };
+        results.insert(outcome.wanted.id.clone(), result);
+    }
+    results
 }
 
-/// Returns where an object is, or what is said of it where that is nowhere.
-fn place<'a>(cluster: &Cluster, wanted: &'a Wanted) -> Result<(&'a Wanted, Located), Box<Read<'a>>> {
-    let reading = match locate::object(cluster, &wanted.id) {
-        Ok(Some(located)) => return Ok((wanted, located)),
-        Ok(None) => Reading::Absent(Absence::Kind),
-        Err(trouble) => Reading::Unread(trouble),
-    };
-    Err(Box::new(Read { wanted, located: None, reading, is_doubtful: false }))
-}
-
-/// Reads every object once: many of a kind together, what that does not find by name.
-async fn round<'a>(cluster: &Cluster, wanted: &'a [Wanted]) -> Vec<Read<'a>> {
-    let mut read = Vec::new();
-    let mut placed = Vec::new();
-    for wanted in wanted {
-        match place(cluster, wanted) {
-            Ok(one) => placed.push(one),
-            Err(nowhere) => read.push(*nowhere),
+/// Reads each object from a batch or by name, without running discovery.
+async fn read_once<'a>(client: &Cluster, requests: &'a [Wanted]) -> Vec<ReadOutcome<'a>> {
+    let mut outcomes = Vec::new();
+    let mut objects = Vec::new();
+    for wanted in requests {
+        match locate::object(client, &wanted.id) {
+            Ok(Some(address)) => objects.push(ObjectToRead { wanted, address }),
+            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, Reading::Absent(Absence::Kind))),
+            Err(error) => outcomes.push(ReadOutcome::without_address(wanted, Reading::Unread(error))),
         }
     }
-    let lists = lists::of(placed.iter().map(|(wanted, located)| (*wanted, located)));
-    let (listed, single): (Vec<_>, Vec<_>) =
-        placed.iter().cloned().partition(|(wanted, located)| lists.iter().any(|list| list.holds(wanted, located)));
-    let (mut found, named) = join(lists::all(&cluster.wire, &lists), by_name(&cluster.wire, single)).await;
-    read.extend(named);
-    let mut left = Vec::new();
-    for (wanted, located) in listed {
-        match found.remove(&wanted.id).map(Reading::Found) {
-            Some(reading) => read.push(Read { wanted, located: Some(located), reading, is_doubtful: false }),
-            None => left.push((wanted, located)),
+
+    let transport = &client.transport;
+    let batches = batch::plan(&objects);
+    let (batched, single): (Vec<_>, Vec<_>) =
+        objects.iter().cloned().partition(|object| batches.iter().any(|batch| batch.contains(object)));
+    let (mut found, single_outcomes) =
+        join(batch::read_all(transport, &batches), read_by_name(transport, single)).await;
+    outcomes.extend(single_outcomes);
+
+    let mut missed = Vec::new();
+    for object in batched {
+        match found.remove(&object.wanted.id) {
+            Some(value) => outcomes.push(ReadOutcome {
+                wanted: object.wanted,
+                address: Some(object.address),
+                reading: Reading::Found(value),
+                needs_discovery: false,
+            }),
+            None => missed.push(object),
         }
     }
-    read.extend(by_name(&cluster.wire, left).await);
-    read
+    outcomes.extend(read_by_name(transport, missed).await);
+    outcomes
 }
 
-/// Reads objects one by one.
-async fn by_name<'a>(wire: &Wire, placed: Vec<(&'a Wanted, Located)>) -> Vec<Read<'a>> {
-    let turns = Turns::of(placed.len());
-    together(placed.into_iter().map(|(wanted, located)| turns.take(get(wire, wanted, located)))).await
+async fn read_by_name<'a>(transport: &Transport, objects: Vec<ObjectToRead<'a>>) -> Vec<ReadOutcome<'a>> {
+    let limiter = ConnectionLimiter::new(objects.len());
+    run_concurrently(objects.into_iter().map(|object| limiter.run(get(transport, object)))).await
 }
 
-/// Reads objects of which an answer leaves open whether their kind is served, and where: now the server is asked that.
-async fn again<'a>(cluster: &Cluster, doubtful: Vec<Read<'a>>) -> Vec<Read<'a>> {
-    cluster.discovery.ask(&cluster.wire, doubtful.iter().map(|read| read.wanted.id.api_version())).await;
-    let mut read = Vec::new();
-    let mut moved = Vec::new();
-    for before in doubtful {
-        match place(cluster, before.wanted) {
-            Ok(now) if before.located.as_ref().is_some_and(|known| known.path != now.1.path) => moved.push(now),
-            Err(absent) if matches!(absent.reading, Reading::Absent(_)) => read.push(*absent),
-            _ => read.push(before),
+/// Runs discovery for the kinds of `unconfirmed`, and reads an object again if its URL turns out to be different.
+async fn retry_after_discovery<'a>(client: &Cluster, unconfirmed: Vec<ReadOutcome<'a>>) -> Vec<ReadOutcome<'a>> {
+    let versions = unconfirmed.iter().map(|outcome| outcome.wanted.id.api_version());
+    client.discovery.fetch(&client.transport, versions).await;
+
+    let mut outcomes = Vec::new();
+    let mut retries = Vec::new();
+    for previous in unconfirmed {
+        let wanted = previous.wanted;
+        match locate::object(client, &wanted.id) {
+            Ok(Some(address)) if previous.address.as_ref().is_some_and(|assumed| assumed.path != address.path) => {
+                retries.push(ObjectToRead { wanted, address });
+            }
+            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, Reading::Absent(Absence::Kind))),
+            _ => outcomes.push(previous),
         }
     }
-    read.extend(by_name(&cluster.wire, moved).await);
-    read
+    outcomes.extend(read_by_name(&client.transport, retries).await);
+    outcomes
 }
 
-/// Asks for one object.
-async fn get<'a>(wire: &Wire, wanted: &'a Wanted, located: Located) -> Read<'a> {
-    let accept = if wanted.how == How::MetadataOnly { METADATA } else { "application/json" };
-    let call = Call { accept, ..Call::get(located.path.as_str()) };
+async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome<'a> {
+    let ObjectToRead { wanted, address } = object;
+    let accept = if wanted.how == How::MetadataOnly { ACCEPT_METADATA } else { "application/json" };
+    let request = ApiRequest { accept, ..ApiRequest::get(address.path.as_str()) };
     let unread = Reading::Unread;
-    let (reading, is_doubtful) = match wire.ask(&call, &located.label("get", &wanted.id, Redactor::default())).await {
-        Reply::Value(value) => {
-            (located.claim(value, &wanted.id, wanted.how).map_or_else(unread, Reading::Found), false)
-        }
-        Reply::Missing(details) => match absent(&details, &wanted.id, &located) {
-            Ok(absence) => (Reading::Absent(absence), false),
-            Err(trouble) => (unread(trouble), true),
-        },
-        Reply::NotServed => (unread(no_api_server()), true),
-        // Who may do nothing with a kind is told so before anybody looks whether it is served.
-        Reply::Trouble(trouble) => {
-            let is_forbidden = trouble.reason == Reason::Forbidden;
-            (unread(trouble), is_forbidden)
-        }
-    };
-    let is_doubtful = is_doubtful && located.is_guess;
-    Read { wanted, located: Some(located), reading, is_doubtful }
+    let (reading, needs_discovery) =
+        match transport.execute(&request, &address.label("get", &wanted.id, Redactor::default())).await {
+            ApiResponse::Value(value) => {
+                (address.validate_object(value, &wanted.id, wanted.how).map_or_else(unread, Reading::Found), false)
+            }
+            ApiResponse::NotFound(details) => match classify_not_found(&details, &wanted.id, &address) {
+                Ok(absence) => (Reading::Absent(absence), false),
+                Err(error) => (unread(error), true),
+            },
+            ApiResponse::Bare404 => (unread(not_an_api_server()), true),
+            // Authorization comes first, so a kind that is not served can also result in a 403.
+            ApiResponse::Error(error) => {
+                let is_forbidden = error.reason == Reason::Forbidden;
+                (unread(error), is_forbidden)
+            }
+        };
+    let needs_discovery = needs_discovery && address.is_assumed;
+    ReadOutcome { wanted, address: Some(address), reading, needs_discovery }
 }
 
-impl Read<'_> {
-    /// Returns the namespace in which the object itself is not there.
-    fn absent_in(&self) -> Option<&String> {
-        let is_absent = matches!(self.reading, Reading::Absent(Absence::Object));
-        self.located.as_ref().filter(|_| is_absent)?.namespace.as_ref()
+impl<'a> ReadOutcome<'a> {
+    fn without_address(wanted: &'a Wanted, reading: Reading) -> Self {
+        Self { wanted, address: None, reading, needs_discovery: false }
+    }
+
+    fn namespace_if_absent(&self) -> Option<&String> {
+        match self.reading {
+            Reading::Absent(Absence::Object) => self.address.as_ref()?.namespace.as_ref(),
+            _ => None,
+        }
     }
 }
 
-/// Returns what is not there, by the details of a 404.
-pub(super) fn absent(details: &StatusDetails, id: &ObjectId, located: &Located) -> Result<Absence, Trouble> {
-    let plural = located.resource.split('.').next().unwrap_or_default();
+/// Determines from the details of a 404 whether the object or its namespace is missing.
+pub(super) fn classify_not_found(
+    details: &StatusDetails,
+    id: &ObjectId,
+    address: &ObjectAddress,
+) -> Result<Absence, Trouble> {
+    let plural = address.resource.split('.').next().unwrap_or_default();
     if details.kind == plural && details.name == id.name && details.group == id.group {
         return Ok(Absence::Object);
     }
-    if details.kind == "namespaces" && details.group.is_empty() && Some(&details.name) == located.namespace.as_ref() {
+    if details.kind == "namespaces" && details.group.is_empty() && Some(&details.name) == address.namespace.as_ref() {
         return Ok(Absence::Namespace);
     }
     Err(Trouble::new(Reason::CannotTell, "the API server reports that something else is missing, not the object"))
 }
 
-/// Returns the namespaces that are not there, of those in which an object was not; who may not ask does not learn it.
-async fn missing_namespaces(wire: &Wire, read: &[Read<'_>]) -> BTreeSet<String> {
-    let names: BTreeSet<&String> = read.iter().filter_map(Read::absent_in).collect();
-    let asks = names.into_iter().map(|name| async move {
-        let reply = wire.read(&format!("/api/v1/namespaces/{}", segment(name))).await;
-        let is_gone = matches!(reply, Reply::Missing(details) if details.kind == "namespaces" && details.name == *name);
-        is_gone.then(|| name.clone())
+/// Returns the namespaces of absent objects that are confirmed to be missing too. Failed lookups are ignored.
+async fn missing_namespaces(transport: &Transport, outcomes: &[ReadOutcome<'_>]) -> BTreeSet<String> {
+    let names: BTreeSet<&String> = outcomes.iter().filter_map(ReadOutcome::namespace_if_absent).collect();
+    let lookups = names.into_iter().map(|name| async move {
+        let response = transport.get(&format!("/api/v1/namespaces/{}", segment(name))).await;
+        let is_missing =
+            matches!(response, ApiResponse::NotFound(details) if details.kind == "namespaces" && details.name == *name);
+        is_missing.then(|| name.clone())
     });
-    together(asks).await.into_iter().flatten().collect()
+    run_concurrently(lookups).await.into_iter().flatten().collect()
 }

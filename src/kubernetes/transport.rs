@@ -1,36 +1,260 @@
-//! Why no answer came, as trouble of the cluster. Must never hand on the text of a credential plugin: it can hold the credential.
+//! Sends requests to the API server, with time limits, retries, a response size limit and bounded concurrency.
 
-use kube::Error;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time_limit::{Duration, Instant};
 
-use super::fault;
-use crate::http_client::{self, Broken as Why};
+use futures_util::{StreamExt as _, stream};
+use http::Request;
+use http_body_util::{BodyExt as _, LengthLimitError, Limited};
+use kube::Client;
+use kube::client::Body;
+use serde_json::Value;
+use tokio::sync::Semaphore;
+use tokio::time_limit::{sleep, timeout, timeout_at};
+
+use super::access::Access;
+use super::response::{self, ApiResponse, RequestLabel};
+use super::send_error::{self, SendError};
 use crate::model::live::{Reason, Trouble};
+use crate::suggestion::Hint;
 
-/// A request without an answer.
-#[derive(Debug)]
-pub(super) struct Broken {
-    /// Why.
-    pub(super) trouble: Trouble,
-    /// Whether the same request may go better a moment later.
-    pub(super) may_pass: bool,
+pub(super) const MAX_IN_FLIGHT: usize = 32;
+const MAX_RETRIES: u32 = 4;
+/// The delay before the first retry. It doubles with each further one.
+const INITIAL_BACKOFF: Duration = Duration::from_millis(100);
+const MAX_RESPONSE_BYTES: usize = 64 * 1024 * 1024;
+/// Caps the configured time limit, so that adding it to an `Instant` cannot overflow.
+const MAX_TIME_LIMIT: Duration = Duration::from_hours(24);
+const REQUESTS_PER_CONNECTION: usize = 3;
+const MAX_QUEUE_TIME: Duration = Duration::from_millis(40);
+
+pub(super) type ChunkHandler<'a> = dyn FnMut(&[u8]) + 'a;
+
+#[derive(Debug, Clone)]
+pub(super) struct ApiRequest {
+    pub(super) method: &'static str,
+    /// Path and query.
+    pub(super) path: String,
+    /// The `Accept` header.
+    pub(super) accept: &'static str,
+    /// The content type and the bytes of the body.
+    pub(super) body: Option<(&'static str, Vec<u8>)>,
+    pub(super) allows_retry: bool,
 }
 
-/// Returns why a request got no answer at all.
-pub(super) fn unsent(error: &Error, server: &str) -> Broken {
-    if let Error::Auth(error) = error {
-        let failure = fault::auth(error, None);
-        let trouble = Trouble { reason: Reason::Unauthorized, fact: failure.fact, hint: failure.hint };
-        return Broken { trouble, may_pass: false };
+impl ApiRequest {
+    pub(super) fn get(path: impl Into<String>) -> Self {
+        Self { method: "GET", path: path.into(), accept: "application/json", body: None, allows_retry: true }
     }
-    let (why, fact) = http_client::unsent(error, server, "is not in the kubeconfig");
-    let mut trouble = Trouble::new(Reason::Unreachable, fact);
-    if why == Why::Certificate {
-        trouble = trouble.hint("`certificate-authority-data` and `server` of the cluster in the kubeconfig");
+
+    pub(super) fn with_body(method: &'static str, path: String, media_type: &'static str, object: &Value) -> Self {
+        Self { method, body: Some((media_type, object.to_string().into_bytes())), ..Self::get(path) }
     }
-    Broken { trouble, may_pass: matches!(why, Why::Handshake | Why::Cut) }
 }
 
-/// Returns that the connection broke.
-pub(super) fn cut(server: &str) -> Broken {
-    Broken { trouble: Trouble::new(Reason::Unreachable, http_client::cut(server)), may_pass: true }
+#[derive(Debug, Clone)]
+pub(super) struct RawResponse {
+    /// HTTP status.
+    pub(super) code: u16,
+    /// The media type, without parameters.
+    pub(super) media_type: String,
+    pub(super) retry_after: Option<Duration>,
+    /// Empty if the body was streamed.
+    pub(super) body: Vec<u8>,
+}
+
+pub(super) struct Transport {
+    /// Its built-in retries are disabled.
+    client: Client,
+    /// Scheme, host and port, for messages.
+    server: String,
+    /// The instant at which `time_limit` runs out.
+    deadline: Instant,
+    /// The time limit for all requests together.
+    time_limit: Duration,
+    /// The time limit for one request, including its retries.
+    request_timeout: Duration,
+    /// The number of requests sent, including retries.
+    sent: AtomicUsize,
+}
+
+impl Transport {
+    pub(super) fn new(client: Client, server: String, started: Instant, access: &Access) -> Self {
+        let time_limit = access.deadline;
+        let request_timeout = access.request_timeout;
+        Self {
+            client,
+            server,
+            deadline: started + time_limit.min(MAX_TIME_LIMIT),
+            time_limit,
+            request_timeout,
+            sent: AtomicUsize::new(0),
+        }
+    }
+
+    /// Sets the deadline for all requests from now on.
+    pub(super) fn set_deadline(&mut self, time_limit: Duration) {
+        self.time_limit = time_limit;
+        self.deadline = Instant::now() + time_limit.min(MAX_TIME_LIMIT);
+    }
+
+    pub(super) fn restart_deadline(&mut self) {
+        self.set_deadline(self.time_limit);
+    }
+
+    pub(super) fn sent(&self) -> usize {
+        self.sent.load(Ordering::Relaxed)
+    }
+
+    /// Fetches JSON from `path`. Errors name the path instead of a resource.
+    pub(super) async fn get(&self, path: &str) -> ApiResponse {
+        self.execute(&ApiRequest::get(path), &RequestLabel::path(path)).await
+    }
+
+    /// Sends a request and classifies the response.
+    pub(super) async fn execute(&self, request: &ApiRequest, label: &RequestLabel) -> ApiResponse {
+        self.send(request).await.map_or_else(ApiResponse::Error, |response| response::classify(&response, label))
+    }
+
+    /// Sends a request, and retries transient failures while time remains.
+    pub(super) async fn send(&self, request: &ApiRequest) -> Result<RawResponse, Trouble> {
+        self.send_streaming(request, None, &mut |_| {}).await
+    }
+
+    /// Like [`Self::send`], but streams the body of a 200 response with `media_type` to `on_chunk`.
+    /// There are no retries after the first chunk has been delivered.
+    pub(super) async fn send_streaming(
+        &self,
+        request: &ApiRequest,
+        media_type: Option<&str>,
+        on_chunk: &mut ChunkHandler<'_>,
+    ) -> Result<RawResponse, Trouble> {
+        let now = Instant::now();
+        if now >= self.deadline {
+            return Err(self.timeout_error());
+        }
+        let request_deadline = now
+            .checked_add(self.request_timeout)
+            .map_or(self.deadline, |request_deadline| request_deadline.min(self.deadline));
+        let mut retries = 0;
+        loop {
+            self.sent.fetch_add(1, Ordering::Relaxed);
+            let attempt = timeout_at(request_deadline.into(), self.send_once(request, media_type, on_chunk)).await;
+            let Ok(outcome) = attempt else { return Err(self.timeout_error()) };
+
+            // `Retry-After` may be large enough to overflow an `Instant`.
+            let ends_in_time = |delay| Instant::now().checked_add(delay).is_some_and(|end| end < request_deadline);
+            let backoff = match retry_delay(&outcome, retries) {
+                Some(delay) if request.allows_retry && ends_in_time(delay) => delay,
+                _ => return outcome.map_err(|failure| failure.error),
+            };
+            let _wait = tracing::info_span!("wait before the API server is asked again");
+            sleep(backoff).await;
+            retries += 1;
+        }
+    }
+
+    async fn send_once(
+        &self,
+        request: &ApiRequest,
+        media_type: Option<&str>,
+        on_chunk: &mut ChunkHandler<'_>,
+    ) -> Result<RawResponse, SendError> {
+        let _call = self.span(request);
+        let (head, mut body) = self.open(request).await?;
+        if head.code != 200 || media_type != Some(head.media_type.as_str()) {
+            let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await.map_err(|error| {
+                let message = format!("the answer is larger than {} MiB", MAX_RESPONSE_BYTES >> 20);
+                let too_large = SendError { error: Trouble::new(Reason::CannotTell, message), is_transient: false };
+                if error.is::<LengthLimitError>() { too_large } else { send_error::connection_lost(&self.server) }
+            })?;
+            return Ok(RawResponse { body: body.to_bytes().into(), ..head });
+        }
+        let mut has_delivered = false;
+        while let Some(frame) = body.frame().await {
+            let connection_lost =
+                |_| SendError { is_transient: !has_delivered, ..send_error::connection_lost(&self.server) };
+            if let Some(chunk) = frame.map_err(connection_lost)?.data_ref().filter(|chunk| !chunk.is_empty()) {
+                on_chunk(chunk);
+                has_delivered = true;
+            }
+        }
+        Ok(head)
+    }
+
+    /// Starts the span that `-v` logs for a request.
+    pub(super) fn span(&self, request: &ApiRequest) -> tracing::Span {
+        tracing::info_span!("kubernetes", method = request.method, url = %format_args!("{}{}", self.server, request.path))
+    }
+
+    /// Sends a request once, without a timeout. Returns the response head and the body as a stream.
+    pub(super) async fn open(&self, request: &ApiRequest) -> Result<(RawResponse, Body), SendError> {
+        let http_request =
+            Request::builder().method(request.method).uri(&request.path).header("accept", request.accept);
+        let http_request = match &request.body {
+            None => http_request.body(Body::empty()),
+            Some((media_type, body)) => http_request.header("content-type", *media_type).body(Body::from(body.clone())),
+        };
+        let http_request = http_request.map_err(|error| {
+            let message = format!("cannot create a request for `{}`: {error}", request.path);
+            SendError { error: Trouble::new(Reason::CannotTell, message), is_transient: false }
+        })?;
+        let response =
+            self.client.send(http_request).await.map_err(|error| send_error::from_kube_error(&error, &self.server))?;
+
+        let header = |name| response.headers().get(name).and_then(|value| value.to_str().ok());
+        let media_type = header("content-type").and_then(|value| value.split(';').next()).unwrap_or_default().trim();
+        let retry_after = header("retry-after").and_then(|value| value.parse().ok()).map(Duration::from_secs);
+        let code = response.status().as_u16();
+        let media_type = media_type.to_ascii_lowercase();
+        Ok((RawResponse { code, media_type, retry_after, body: Vec::new() }, response.into_body()))
+    }
+
+    /// Reports whichever limit was exceeded: the overall one or that of the request.
+    fn timeout_error(&self) -> Trouble {
+        if Instant::now() >= self.deadline {
+            let seconds = self.time_limit.as_secs_f64();
+            let message = format!("it was not read within the time limit for all reads, {seconds} s");
+            let longer = Hint::flag("--timeout", 2 * self.time_limit.as_secs().max(1));
+            return Trouble::new(Reason::TimedOut, message).hint(longer);
+        }
+        let message =
+            format!("`{}` did not answer completely within {} s", self.server, self.request_timeout.as_secs_f64());
+        Trouble::new(Reason::TimedOut, message)
+    }
+}
+
+/// Returns the delay before the next attempt, or `None` if the outcome is final.
+fn retry_delay(outcome: &Result<RawResponse, SendError>, retries: u32) -> Option<Duration> {
+    let backoff = INITIAL_BACKOFF * 2_u32.pow(retries);
+    match outcome {
+        _ if retries == MAX_RETRIES => None,
+        Ok(response) if [429, 502, 503, 504].contains(&response.code) => {
+            Some(backoff.max(response.retry_after.unwrap_or_default()))
+        }
+        Err(failure) if failure.is_transient => Some(backoff),
+        _ => None,
+    }
+}
+
+/// Runs up to [`MAX_IN_FLIGHT`] requests at a time and returns the results in order of completion.
+pub(super) async fn run_concurrently<T>(requests: impl Iterator<Item = impl Future<Output = T>>) -> Vec<T> {
+    stream::iter(requests).buffer_unordered(MAX_IN_FLIGHT).collect().await
+}
+
+/// Queues requests briefly so that they reuse connections.
+///
+/// Opening a connection takes about as many round trips as three requests on an open one. A request leaves the queue
+/// after [`MAX_QUEUE_TIME`] at the latest, so one that hangs cannot block the others.
+pub(super) struct ConnectionLimiter(Semaphore);
+
+impl ConnectionLimiter {
+    pub(super) fn new(requests: usize) -> Self {
+        Self(Semaphore::new(requests.div_ceil(REQUESTS_PER_CONNECTION)))
+    }
+
+    pub(super) async fn run<T>(&self, request: impl Future<Output = T>) -> T {
+        let _permit = timeout(MAX_QUEUE_TIME, self.0.acquire()).await;
+        request.await
+    }
 }

@@ -1,6 +1,7 @@
-//! Waiting for objects to change: one watch each; the first event that is newer than what was read ends the wait. What
-//! changed is read again, so an event is never taken for a state. Must never wait beyond the time given, and never end
-//! early because somebody may not watch, or a watch broke: that would be asking without a pause.
+//! Waits for objects to change, with one watch per object.
+//!
+//! An event only ends the wait, and the caller then reads the objects again. A forbidden or broken watch does not end
+//! it, because the caller would then poll in a tight loop.
 
 use std::future::pending;
 use std::time::Duration;
@@ -13,66 +14,70 @@ use tokio::time::timeout;
 
 use super::Cluster;
 use super::locate;
-use super::wire::{Call, Wire};
+use super::transport::{ApiRequest, Transport};
 use crate::model::object::ObjectId;
 use crate::model::percent::segment;
 
-/// The largest event that is read.
-const EVENT_MAX: usize = 8 << 20;
+const MAX_EVENT_BYTES: usize = 8 << 20;
 
 /// An object to watch.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: WatchedObject
 pub struct Watched {
-    /// Which.
     pub id: ObjectId,
-    /// The version that was read: `metadata.resourceVersion`.
+    /// The `metadata.resourceVersion` that the caller has already seen.
     pub version: String,
 }
 
 impl Watched {
-    /// Returns what watches an object that was read; `None` where it says no version.
+    /// Returns `None` if `object` has no resource version.
+    // RENAME: from_object
     pub fn of(id: &ObjectId, object: &Value) -> Option<Self> {
         let version = object.pointer("/metadata/resourceVersion")?.as_str()?;
         Some(Self { id: id.clone(), version: version.to_owned() })
     }
 }
 
-/// Waits until one of some objects changes, or the time is over.
-pub(super) async fn changed(cluster: &Cluster, objects: &[Watched], most: Duration) {
-    let _wait = tracing::info_span!("wait for a change", at_most = ?most);
-    let each = objects.iter().filter_map(|watched| {
-        let located = locate::object(cluster, &watched.id).ok()??;
+/// Returns when one of the objects changes, or after `max_wait`.
+pub(super) async fn wait_for_change(client: &Cluster, objects: &[Watched], max_wait: Duration) {
+    let _wait = tracing::info_span!("wait for a change", at_most = ?max_wait);
+    let watches = objects.iter().filter_map(|watched| {
+        let address = locate::object(client, &watched.id).ok()??;
         let name = segment(&watched.id.name);
-        let seconds = most.as_secs() + 1;
-        // Without a version: the API server forgets old ones, and an object may not have changed for weeks.
+        let seconds = max_wait.as_secs() + 1;
+        // No `resourceVersion` is sent, because that of an object that rarely changes may have expired.
         let query = format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");
-        let path = format!("{}?{query}", located.place_path());
-        Some(one(&cluster.wire, Call { is_repeated: false, ..Call::get(path) }, &watched.version))
+        let path = format!("{}?{query}", address.collection_path());
+        Some(wait_for_event(
+            &client.transport,
+            ApiRequest { allows_retry: false, ..ApiRequest::get(path) },
+            &watched.version,
+        ))
     });
-    let mut under_way: FuturesUnordered<_> = each.collect();
-    let first = async {
-        if under_way.next().await.is_none() {
+    let mut watches: FuturesUnordered<_> = watches.collect();
+    let first_change = async {
+        if watches.next().await.is_none() {
             pending::<()>().await;
         }
     };
-    // Whether it changed or the time is over, it is read next.
-    drop(timeout(most, first).await);
+    // A timeout is not an error: the caller reads again in either case.
+    drop(timeout(max_wait, first_change).await);
 }
 
-/// Waits for the first event of a watch that is news; for ever if there is none.
-async fn one(wire: &Wire, call: Call, version: &str) {
-    let _call = wire.span(&call);
-    if let Ok((head, mut body)) = wire.respond(&call).await
+/// Completes when the object is newer than `version`. Never completes if the watch fails or ends.
+async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &str) {
+    let _call = transport.span(&request);
+    if let Ok((head, mut body)) = transport.open(&request).await
         && head.code == 200
     {
-        let mut read: Vec<u8> = Vec::new();
+        let mut buffer: Vec<u8> = Vec::new();
         while let Some(Ok(frame)) = body.frame().await
-            && read.len() <= EVENT_MAX
+            && buffer.len() <= MAX_EVENT_BYTES
         {
-            read.extend(frame.data_ref().into_iter().flatten());
-            while let Some(end) = read.iter().position(|byte| *byte == b'\n') {
-                let event: Vec<u8> = read.drain(..=end).collect();
-                if is_news(&serde_json::from_slice(&event).unwrap_or_default(), version) {
+            buffer.extend(frame.data_ref().into_iter().flatten());
+            while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
+                let event: Vec<u8> = buffer.drain(..=end).collect();
+                if is_change(&serde_json::from_slice(&event).unwrap_or_default(), version) {
                     return;
                 }
             }
@@ -81,11 +86,11 @@ async fn one(wire: &Wire, call: Call, version: &str) {
     pending::<()>().await;
 }
 
-/// Returns whether an event tells of a newer version. A watch begins with the object as it is; one that breaks ends with an
-/// `ERROR`.
-fn is_news(event: &Value, version: &str) -> bool {
+/// Ignores `ERROR` events and versions that were already seen, such as that in the first event of every watch.
+fn is_change(event: &Value, version: &str) -> bool {
     let number = |version: &str| version.parse::<u64>().ok();
-    let seen = event.pointer("/object/metadata/resourceVersion").and_then(Value::as_str);
-    let is_known = seen.is_some_and(|seen| seen == version || number(seen) < number(version));
+    let event_version = event.pointer("/object/metadata/resourceVersion").and_then(Value::as_str);
+    let is_known =
+        event_version.is_some_and(|event_version| event_version == version || number(event_version) < number(version));
     event["type"].is_string() && event["type"] != "ERROR" && !is_known
 }

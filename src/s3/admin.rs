@@ -1,5 +1,7 @@
-//! MinIO's admin API: makes a key, takes one out of use, makes a bucket. Asks only a server that says it is MinIO: to another,
-//! these addresses are objects, and it might write them. Must never send a key in the clear, but for names of accounts.
+//! A client for MinIO's admin API, which creates and disables access keys.
+//!
+//! The server must identify itself as MinIO first. Another S3 server would treat the admin paths as object keys and
+//! might store the requests. Secret keys are only sent in encrypted bodies.
 
 use std::time::{Duration, Instant};
 
@@ -8,27 +10,28 @@ use reqwest::{Method, Url};
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::{Value, json};
 
-use super::request::{Request, Signer};
-use super::said::{Said, Step};
-use super::sealed::{opened, sealed};
-use super::send::{client, send, whole};
+use super::admin_encryption::{decrypt, encrypt};
+use super::request::{RequestSigner, S3Request};
+use super::response::{Exchange, RequestKind};
+use super::send::{build_client, send, send_and_read};
 use super::sign::query;
-use super::{Keys, Place, finished};
+use super::{Keys, Place, block_on};
 use crate::failure::Failure;
 use crate::model::live::{Reason, Trouble};
+use crate::suggestion::{Hint, placeholder};
 
-/// What every key that leeward makes is called.
-const NAME: &str = "leeward";
-/// How much of an answer is read.
-const ANSWER_MAX: usize = 1 << 20;
-/// The codes by which MinIO says that an account is no user: another kind of account, or none at all.
-const NO_USER: [&str; 2] = ["XMinioIAMActionNotAllowed", "XMinioAdminNoSuchUser"];
+/// The display name of every access key that leeward creates.
+const KEY_NAME: &str = "leeward";
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
+/// MinIO's error codes for an account that is missing or is not a regular user.
+const NOT_A_USER_CODES: [&str; 2] = ["XMinioIAMActionNotAllowed", "XMinioAdminNoSuchUser"];
 
-/// A MinIO server, and the keys of whoever may make others.
+/// A MinIO server together with credentials that may manage its keys.
+// RENAME: MinioAdmin
 pub struct Admin<'a> {
-    place: &'a Place,
+    location: &'a Place,
     keys: &'a Keys,
-    end: Instant,
+    deadline: Instant,
     now: Timestamp,
 }
 
@@ -40,64 +43,68 @@ pub enum Account {
     AccessKey { policy: Option<Value> },
 }
 
-/// An answer: its status, its code where it is a refusal, and its body.
-struct Answer {
+struct AdminResponse {
     status: u16,
+    /// The error code, or empty.
     code: String,
     body: Vec<u8>,
 }
 
 impl<'a> Admin<'a> {
-    /// Returns the way to the server of a place.
+    /// Checks that the server of `location` is MinIO and returns a client for it.
     ///
     /// # Errors
-    /// Says why there is none: the server is no MinIO, or does not answer.
-    pub fn of(place: &'a Place, keys: &'a Keys, (deadline, now): (Duration, Timestamp)) -> Result<Self, Trouble> {
-        let admin = Self { place, keys, end: Instant::now() + deadline, now };
-        let health = |signer: &Signer| {
+    /// Fails if the server is not MinIO, is not ready, or does not respond.
+    // RENAME: connect
+    pub fn of(location: &'a Place, keys: &'a Keys, (timeout, now): (Duration, Timestamp)) -> Result<Self, Trouble> {
+        let admin = Self { location, keys, deadline: Instant::now() + timeout, now };
+        let health = |signer: &RequestSigner| {
             let url = signer.base.join("/minio/health/live").expect("the path is a constant");
-            Request::unsigned(Step::Live, Method::GET, url)
+            S3Request::unsigned(RequestKind::Liveness, Method::GET, url)
         };
-        match admin.asked(health)?.status {
+        match admin.send(health)?.status {
             200 => Ok(admin),
             status @ 500.. => Err(Trouble::new(Reason::CannotTell, format!("the storage is not ready ({status})"))),
             _ => Err(Trouble::new(Reason::NotModelled, "the storage is no MinIO, so leeward cannot make keys there")),
         }
     }
 
-    /// Makes a key with a policy of its own.
+    /// Creates an access key with an inline policy.
     ///
     /// # Errors
-    /// Says why there is none, or why nobody knows. Only [`Reason::Rejected`] and [`Reason::Forbidden`] mean that there is none.
+    /// After [`Reason::Rejected`] or [`Reason::Forbidden`], the key was not created. After other errors, it may exist.
+    // RENAME: create_key
     pub fn create(&self, keys: &Keys, policy: &Value, expires: Option<Timestamp>) -> Result<(), Trouble> {
         let mut account = json!({
             "accessKey": keys.access.expose_secret(),
             "secretKey": keys.secret.expose_secret(),
-            "name": NAME,
+            "name": KEY_NAME,
             "policy": policy,
         });
         if let Some(expires) = expires {
             account["expiration"] = json!(expires);
         }
-        self.call(Method::PUT, "add-service-account", &[], Some(&account))?.taken().map(drop)
+        self.call(Method::PUT, "add-service-account", &[], Some(&account))?.into_body().map(drop)
     }
 
-    /// Gives a key another policy.
+    /// Replaces the policy of a key.
     ///
     /// # Errors
-    /// Says why it has, or may have, the one before.
+    /// Fails if the server does not confirm the change.
+    // RENAME: set_policy
     pub fn allow(&self, keys: &Keys, policy: &Value) -> Result<(), Trouble> {
         let fields = [("accessKey", keys.access.expose_secret())];
         let change = json!({"newPolicy": policy});
-        self.call(Method::POST, "update-service-account", &fields, Some(&change))?.taken().map(drop)
+        self.call(Method::POST, "update-service-account", &fields, Some(&change))?.into_body().map(drop)
     }
 
     /// Adds the statements of a policy to a key's own policy. The key loses no right.
     ///
     /// # Errors
-    /// Fails if the key has no policy of its own, or the server does not take the new one.
+    /// Fails if the key has no inline policy, or if the server rejects the new one.
     pub fn extend_policy(&self, keys: &Keys, addition: &Value) -> Result<(), Trouble> {
-        let mut policy = self.account(keys.access.expose_secret())?.as_ref().and_then(own_policy).unwrap_or_default();
+        let mut policy =
+            self.service_account(keys.access.expose_secret())?.as_ref().and_then(inline_policy).unwrap_or_default();
         let Some(statements) = policy.get_mut("Statement").and_then(Value::as_array_mut) else {
             return Err(Trouble::new(Reason::Rejected, "the key has no policy of its own"));
         };
@@ -113,25 +120,29 @@ impl<'a> Admin<'a> {
     pub fn find_account(&self, old_key: &SecretString, new_key: &SecretString) -> Result<Account, Trouble> {
         let access = old_key.expose_secret();
         if !self.is_user(access)? {
-            let Some(account) = self.account(access)? else {
-                let fact = "the old key is that of the storage's root user, which only a new password ends";
+            let Some(account) = self.service_account(access)? else {
+                let message = "the old key is that of the storage's root user, which only a new password ends";
                 return Err(
-                    Trouble::new(Reason::Rejected, fact).hint("change MINIO_ROOT_PASSWORD and restart the server")
+                    Trouble::new(Reason::Rejected, message).hint("change MINIO_ROOT_PASSWORD and restart the server")
                 );
             };
-            return Ok(Account::AccessKey { policy: own_policy(&account) });
+            return Ok(Account::AccessKey { policy: inline_policy(&account) });
         }
 
         if access == self.keys.access.expose_secret() {
-            let fact = "the old key is that of the admin credentials, which cannot disable themselves";
-            return Err(Trouble::new(Reason::Rejected, fact).hint("--admin-credentials FILE"));
+            let message = "the old key is that of the admin credentials, which cannot disable themselves";
+            return Err(
+                Trouble::new(Reason::Rejected, message).hint(Hint::flag("--admin-credentials", placeholder("FILE")))
+            );
         }
 
         let listing = self.decrypt(self.call(Method::GET, "list-service-accounts", &[("user", access)], None)?)?;
-        let active_keys = read_active_keys(&listing, self.now).ok_or_else(unreadable)?;
+        let active_keys = read_active_keys(&listing, self.now).ok_or_else(unreadable_response)?;
         if active_keys.iter().any(|key| key.expose_secret() == new_key.expose_secret()) {
-            let fact = "the new key belongs to the user that has the old one, and would stop with it";
-            return Err(Trouble::new(Reason::Rejected, fact).hint("--admin-credentials FILE"));
+            let message = "the new key belongs to the user that has the old one, and would stop with it";
+            return Err(
+                Trouble::new(Reason::Rejected, message).hint(Hint::flag("--admin-credentials", placeholder("FILE")))
+            );
         }
         Ok(Account::User { active_keys })
     }
@@ -139,146 +150,151 @@ impl<'a> Admin<'a> {
     /// Disables the account of a key.
     ///
     /// # Errors
-    /// Says why the key is, or may be, still in use.
+    /// Fails if the server does not confirm the change. The key may then still be active.
     pub fn disable(&self, key: &SecretString, account: &Account) -> Result<(), Trouble> {
         let name = ("accessKey", key.expose_secret());
         let Account::AccessKey { policy } = account else {
-            return self.call(Method::PUT, "set-user-status", &[name, ("status", "disabled")], None)?.taken().map(drop);
+            return self
+                .call(Method::PUT, "set-user-status", &[name, ("status", "disabled")], None)?
+                .into_body()
+                .map(drop);
         };
 
         let mut change = json!({"newStatus": "off"});
-        // Without it MinIO drops the policy, and the key could do more than before if somebody enabled it again.
+        // MinIO drops the policy unless it is sent again. The key would have more rights if it were re-enabled.
         if let Some(policy) = policy {
             change["newPolicy"] = policy.clone();
         }
-        self.call(Method::POST, "update-service-account", &[name], Some(&change))?.taken().map(drop)
+        self.call(Method::POST, "update-service-account", &[name], Some(&change))?.into_body().map(drop)
     }
 
-    /// Makes the bucket of the place, unless it is there.
+    /// Creates the bucket unless it exists.
     ///
     /// # Errors
-    /// Says why there is none.
+    /// Fails if the server rejects the request or does not respond.
     pub fn make_bucket(&self) -> Result<(), Trouble> {
-        let answer = self.asked(Signer::make_bucket)?;
-        if answer.code == "BucketAlreadyOwnedByYou" { Ok(()) } else { answer.taken().map(drop) }
+        let response = self.send(RequestSigner::make_bucket)?;
+        if response.code == "BucketAlreadyOwnedByYou" { Ok(()) } else { response.into_body().map(drop) }
     }
 
-    /// Returns whether a key is that of a user, but the root user.
+    /// Returns whether an access key is the name of a user other than root.
     fn is_user(&self, access: &str) -> Result<bool, Trouble> {
-        let answer = self.call(Method::GET, "user-info", &[("accessKey", access)], None)?;
-        if NO_USER.contains(&answer.code.as_str()) { Ok(false) } else { answer.taken().map(|_| true) }
+        let response = self.call(Method::GET, "user-info", &[("accessKey", access)], None)?;
+        if NOT_A_USER_CODES.contains(&response.code.as_str()) { Ok(false) } else { response.into_body().map(|_| true) }
     }
 
-    /// Returns what the server says of a service account; `None` where the key is the root user's, or nobody's.
-    fn account(&self, access: &str) -> Result<Option<Value>, Trouble> {
-        let answer = self.call(Method::GET, "info-service-account", &[("accessKey", access)], None)?;
-        if answer.code == "XMinioInvalidIAMCredentials" {
+    /// Fetches a service account. Returns `None` if the key is unknown or belongs to the root user.
+    fn service_account(&self, access: &str) -> Result<Option<Value>, Trouble> {
+        let response = self.call(Method::GET, "info-service-account", &[("accessKey", access)], None)?;
+        if response.code == "XMinioInvalidIAMCredentials" {
             return Ok(None);
         }
-        self.decrypt(answer).map(Some)
+        self.decrypt(response).map(Some)
     }
 
-    /// Returns the encrypted JSON body of a response.
-    fn decrypt(&self, answer: Answer) -> Result<Value, Trouble> {
-        let text = opened(self.keys.secret.expose_secret(), &answer.taken()?);
-        text.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(unreadable)
+    /// Decrypts and parses the JSON body of a response.
+    fn decrypt(&self, response: AdminResponse) -> Result<Value, Trouble> {
+        let text = decrypt(self.keys.secret.expose_secret(), &response.into_body()?);
+        text.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(unreadable_response)
     }
 
-    /// Calls the API.
+    /// Calls the admin operation `name` with the query `fields`.
     fn call(
         &self,
         method: Method,
         name: &str,
         fields: &[(&str, &str)],
         body: Option<&Value>,
-    ) -> Result<Answer, Trouble> {
-        let seal = |body: &Value| sealed(self.keys.secret.expose_secret(), body.to_string().as_bytes());
-        let body = body.map(seal).transpose().map_err(unusable)?.unwrap_or_default();
-        self.asked(|signer| {
+    ) -> Result<AdminResponse, Trouble> {
+        let encrypt_body = |body: &Value| encrypt(self.keys.secret.expose_secret(), body.to_string().as_bytes());
+        let body = body.map(encrypt_body).transpose().map_err(setup_error)?.unwrap_or_default();
+        self.send(|signer| {
             let mut url: Url = signer.base.join("/minio/admin/v3/").expect("the path is a constant");
             url.set_path(&format!("{}{name}", url.path()));
             url.set_query(Some(&query(fields)).filter(|query| !query.is_empty()).map(String::as_str));
-            signer.signed(Request { body, ..Request::unsigned(Step::Admin, method, url) })
+            signer.sign(S3Request { body, ..S3Request::unsigned(RequestKind::Admin, method, url) })
         })
     }
 
-    /// Sends one request.
-    fn asked(&self, request: impl FnOnce(&Signer) -> Request) -> Result<Answer, Trouble> {
-        let client = client(self.place).map_err(unusable)?;
-        let request = request(&Signer::new(self.place, Some(self.keys), self.now).map_err(unusable)?);
-        let (said, body) = finished(whole(&client, request, self.end, ANSWER_MAX)).map_err(unusable)?;
-        let reply = said.answer.map_err(|why| {
-            Trouble::new(Reason::Unreachable, format!("`{}` does not answer: {why}", self.place.endpoint.url()))
+    fn send(&self, request: impl FnOnce(&RequestSigner) -> S3Request) -> Result<AdminResponse, Trouble> {
+        let client = build_client(self.location).map_err(setup_error)?;
+        let request = request(&RequestSigner::new(self.location, Some(self.keys), self.now).map_err(setup_error)?);
+        let (exchange, body) =
+            block_on(send_and_read(&client, request, self.deadline, MAX_RESPONSE_BYTES)).map_err(setup_error)?;
+        let reply = exchange.response.map_err(|reason| {
+            Trouble::new(Reason::Unreachable, format!("`{}` does not answer: {reason}", self.location.endpoint.url()))
         })?;
-        let own = || Some(serde_json::from_slice::<Value>(&body).ok()?["Code"].as_str()?.to_owned());
-        let code = reply.code.or_else(own).unwrap_or_default();
-        Ok(Answer { status: reply.status, code, body })
+        let json_code = || Some(serde_json::from_slice::<Value>(&body).ok()?["Code"].as_str()?.to_owned());
+        let code = reply.code.or_else(json_code).unwrap_or_default();
+        Ok(AdminResponse { status: reply.status, code, body })
     }
 }
 
-impl Answer {
-    /// Returns the body of an answer that is no refusal.
-    fn taken(self) -> Result<Vec<u8>, Trouble> {
+impl AdminResponse {
+    /// Returns the body of a successful response, and converts any other response into an error.
+    fn into_body(self) -> Result<Vec<u8>, Trouble> {
         let code = if self.code.is_empty() { self.status.to_string() } else { self.code };
-        let trouble = |reason, fact: &str| Err(Trouble::new(reason, format!("{fact} ({code})")));
+        let error = |reason, message: &str| Err(Trouble::new(reason, format!("{message} ({code})")));
         match (self.status, code.as_str()) {
             (200..=299, _) => Ok(self.body),
             (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => {
-                trouble(Reason::Forbidden, "the storage refuses the admin credentials")
+                error(Reason::Forbidden, "the storage refuses the admin credentials")
             }
-            (403, _) => trouble(Reason::Forbidden, "the admin credentials lack a right"),
+            (403, _) => error(Reason::Forbidden, "the admin credentials lack a right"),
             (_, "XMinioIAMServiceAccountNotAllowed") => {
-                trouble(Reason::Conflict, "the storage has this access key, but disabled or expired")
+                error(Reason::Conflict, "the storage has this access key, but disabled or expired")
             }
             (_, "XMinioIAMServiceAccountSessionPolicyTooLarge") => {
-                let fact = format!("MinIO takes no policy for so many folders ({code})");
-                Err(Trouble::new(Reason::Rejected, fact).hint("--cluster NAME"))
+                let message = format!("MinIO takes no policy for so many folders ({code})");
+                Err(Trouble::new(Reason::Rejected, message).hint(Hint::flag("--cluster", placeholder("NAME"))))
             }
-            (400..=499, _) => trouble(Reason::Rejected, "the storage refuses the request"),
-            _ => trouble(Reason::CannotTell, "the storage failed"),
+            (400..=499, _) => error(Reason::Rejected, "the storage refuses the request"),
+            _ => error(Reason::CannotTell, "the storage failed"),
         }
     }
 }
 
-/// Returns whether a server refuses an access key, whatever its secret key: asked with a wrong one, which a server that takes
-/// the access key says.
+/// Returns whether the server rejects an access key. The secret key is not needed.
+///
+/// The request is signed with a wrong secret. The server only complains about the signature if the key is active.
 ///
 /// # Errors
-/// Says why nobody knows.
+/// Fails if the response is missing or inconclusive.
+// RENAME: is_access_key_rejected
 pub fn is_refused(
-    place: &Place,
+    location: &Place,
     access: &SecretString,
-    (deadline, now): (Duration, Timestamp),
+    (timeout, now): (Duration, Timestamp),
 ) -> Result<bool, Trouble> {
     let secret = SecretString::from("no-secret-key");
     let keys = Keys { access: access.clone(), secret, token: None, from: String::new(), is_borrowed: false };
-    let client = client(place).map_err(unusable)?;
-    let signer = Signer::new(place, Some(&keys), now).map_err(unusable)?;
-    let request = signer.signed(Request::unsigned(Step::Admin, Method::GET, signer.base.clone()));
-    let said: Said = finished(send(&client, request, Instant::now() + deadline)).map_err(unusable)?;
-    match said.answer.map(|answer| answer.code.unwrap_or_default()) {
+    let client = build_client(location).map_err(setup_error)?;
+    let signer = RequestSigner::new(location, Some(&keys), now).map_err(setup_error)?;
+    let request = signer.sign(S3Request::unsigned(RequestKind::Admin, Method::GET, signer.base.clone()));
+    let exchange: Exchange = block_on(send(&client, request, Instant::now() + timeout)).map_err(setup_error)?;
+    match exchange.response.map(|response| response.code.unwrap_or_default()) {
         Ok(code) if code == "InvalidAccessKeyId" => Ok(true),
         Ok(code) if code == "SignatureDoesNotMatch" => Ok(false),
         Ok(code) => {
             Err(Trouble::new(Reason::CannotTell, format!("the storage does not say if it takes the old key ({code})")))
         }
-        Err(why) => {
-            Err(Trouble::new(Reason::Unreachable, format!("`{}` does not answer: {why}", place.endpoint.url())))
+        Err(reason) => {
+            Err(Trouble::new(Reason::Unreachable, format!("`{}` does not answer: {reason}", location.endpoint.url())))
         }
     }
 }
 
-/// Returns a failure of this machine, or of what was typed, as the reason why nothing is known.
-fn unusable(failure: Failure) -> Trouble {
+/// Converts a local failure that prevented the request from being sent.
+fn setup_error(failure: Failure) -> Trouble {
     Trouble { reason: Reason::NotAsked, fact: failure.fact, hint: failure.hint }
 }
 
-fn unreadable() -> Trouble {
+fn unreadable_response() -> Trouble {
     Trouble::new(Reason::CannotTell, "the storage's answer cannot be read")
 }
 
 /// Returns the policy of an access key, unless it inherits that of its user.
-fn own_policy(account: &Value) -> Option<Value> {
+fn inline_policy(account: &Value) -> Option<Value> {
     serde_json::from_str(account["policy"].as_str().filter(|_| account["impliedPolicy"] == false)?).ok()
 }
 
@@ -291,8 +307,9 @@ fn read_active_keys(listing: &Value, now: Timestamp) -> Option<Vec<SecretString>
 
     let is_active = |account: &&Value| {
         // MinIO writes "never" as the Unix epoch or an earlier time.
-        let end = account["expiration"].as_str().and_then(|text| text.parse::<Timestamp>().ok());
-        account["accountStatus"] != "off" && end.is_none_or(|end| end <= Timestamp::UNIX_EPOCH || end > now)
+        let expiration = account["expiration"].as_str().and_then(|text| text.parse::<Timestamp>().ok());
+        account["accountStatus"] != "off"
+            && expiration.is_none_or(|expiration| expiration <= Timestamp::UNIX_EPOCH || expiration > now)
     };
     let name = |account: &Value| account.as_str().or(account["accessKey"].as_str()).map(SecretString::from);
     accounts.as_array()?.iter().filter(is_active).map(name).collect()
@@ -306,8 +323,7 @@ mod tests {
     fn a_key_is_active_unless_the_listing_says_otherwise() {
         let now = "2026-11-22T10:00:00Z".parse().unwrap();
         let count = |listing: Value| read_active_keys(&listing, now).map(|keys| keys.len());
-        let listing =
-            |status, end| json!({"accounts": [{"accessKey": "a", "accountStatus": status, "expiration": end}]});
+        let listing = |status, expiration| json!({"accounts": [{"accessKey": "a", "accountStatus": status, "expiration": expiration}]});
 
         assert_eq!(count(listing("on", "1970-01-01T00:00:00Z")), Some(1));
         assert_eq!(count(listing("on", "2027-01-01T00:00:00Z")), Some(1));

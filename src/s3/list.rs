@@ -1,150 +1,161 @@
-//! What lies in a place: the keys that start with a text, each with its size, page by page. A signed read and nothing else.
-//! Must never hand on half a list as a whole one, nor take what an answer says of a key for more than a name.
+//! Lists the objects under a prefix with `ListObjectsV2`.
+//!
+//! An incomplete listing is always an error, because callers conclude from it that a backup is missing.
 
 use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
+use quick_xml::events::Event;
 use reqwest::Client;
 
-use super::request::{Request, Signer};
-use super::said::Reply;
-use super::send::{client, whole};
-use super::{Keys, Place, Trust, finished};
+use super::request::{RequestSigner, S3Request};
+use super::response::S3Response;
+use super::send::{build_client, send_and_read};
+use super::xml::XmlReader;
+use super::{Keys, Place, Trust, block_on};
 use crate::failure::Failure;
 use crate::model::live::{Reason, Trouble};
+use crate::suggestion::{Hint, placeholder};
 
-/// How many pages are read; a page holds a thousand keys.
-const PAGES: usize = 1000;
-/// How much of a page is read.
-const PAGE_MAX: usize = 8 << 20;
+/// A page holds up to 1,000 keys.
+const MAX_PAGES: usize = 1000;
+const MAX_PAGE_BYTES: usize = 8 << 20;
 
 /// An object in a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: StoredObject
 pub struct Stored {
-    /// Its key.
     pub key: String,
-    /// Its size in bytes.
+    /// The size in bytes.
     pub size: u64,
 }
 
-/// One page of a list.
 #[derive(Debug, PartialEq, Eq)]
-struct Page {
-    /// The objects in it.
+struct ObjectPage {
     objects: Vec<Stored>,
-    /// What asks for the next page.
-    next: Option<String>,
+    /// `None` on the last page.
+    continuation_token: Option<String>,
 }
 
-/// Returns the objects of a bucket whose keys start with a text.
+/// Returns all objects in the bucket whose keys start with `prefix`.
 ///
 /// # Errors
-/// Says why nobody knows: who may not list, what does not answer.
+/// Fails if the server denies the request or does not return the complete listing in time.
+// RENAME: list_objects
 pub fn list(
-    place: &Place,
+    location: &Place,
     keys: &Keys,
-    start: &str,
-    (deadline, now): (Duration, Timestamp),
+    prefix: &str,
+    (timeout, now): (Duration, Timestamp),
 ) -> Result<Vec<Stored>, Trouble> {
-    // A key goes to nobody who only might be the server.
-    if let Trust::Unread { secret, key } = &place.trust
-        && place.is_encrypted()
+    // Without the CA bundle the server cannot be authenticated, so no credentials are sent.
+    if let Trust::Unread { secret, key } = &location.trust
+        && location.is_encrypted()
     {
-        let fact = format!("the certificates in key `{key}` of Secret `{secret}` were not read");
-        return Err(Trouble::new(Reason::NotAsked, fact).hint("--ca-file FILE"));
+        let message = format!("the certificates in key `{key}` of Secret `{secret}` were not read");
+        return Err(Trouble::new(Reason::NotAsked, message).hint(Hint::flag("--ca-file", placeholder("FILE"))));
     }
-    let unusable = |failure: Failure| Trouble { reason: Reason::Rejected, fact: failure.fact, hint: failure.hint };
-    let client = client(place).map_err(unusable)?;
-    let signer = Signer::new(place, Some(keys), now).map_err(unusable)?;
-    finished(pages(&client, &signer, start, Instant::now() + deadline)).map_err(unusable)?
+    let setup_error = |failure: Failure| Trouble { reason: Reason::Rejected, fact: failure.fact, hint: failure.hint };
+    let client = build_client(location).map_err(setup_error)?;
+    let signer = RequestSigner::new(location, Some(keys), now).map_err(setup_error)?;
+    block_on(fetch_all_pages(&client, &signer, prefix, Instant::now() + timeout)).map_err(setup_error)?
 }
 
-/// Reads all pages.
-async fn pages(client: &Client, signer: &Signer, start: &str, end: Instant) -> Result<Vec<Stored>, Trouble> {
+async fn fetch_all_pages(
+    client: &Client,
+    signer: &RequestSigner,
+    prefix: &str,
+    deadline: Instant,
+) -> Result<Vec<Stored>, Trouble> {
     let mut objects: Vec<Stored> = Vec::new();
-    let mut next: Option<String> = None;
-    for _ in 0..PAGES {
-        let request = signer.list(start, next.as_deref());
-        let page = page(client, request, end).await?;
+    let mut continuation_token: Option<String> = None;
+    for _ in 0..MAX_PAGES {
+        let request = signer.list(prefix, continuation_token.as_deref());
+        let page = fetch_page(client, request, deadline).await?;
         objects.extend(page.objects);
-        match page.next {
+        match page.continuation_token {
             None => return Ok(objects),
-            Some(token) if next.as_ref() == Some(&token) => break,
-            Some(token) => next = Some(token),
+            Some(token) if continuation_token.as_ref() == Some(&token) => break,
+            Some(token) => continuation_token = Some(token),
         }
     }
     Err(Trouble::new(Reason::CannotTell, "the storage's list does not end"))
 }
 
-/// Reads one page.
-async fn page(client: &Client, request: Request, end: Instant) -> Result<Page, Trouble> {
-    let (said, body) = whole(client, request, end, PAGE_MAX).await;
-    let Reply { status, code, .. } = match said.answer {
-        Ok(answer) => answer,
-        Err(_) if Instant::now() >= end => {
+async fn fetch_page(client: &Client, request: S3Request, deadline: Instant) -> Result<ObjectPage, Trouble> {
+    let (exchange, body) = send_and_read(client, request, deadline, MAX_PAGE_BYTES).await;
+    let S3Response { status, code, .. } = match exchange.response {
+        Ok(response) => response,
+        Err(_) if Instant::now() >= deadline => {
             return Err(Trouble::new(Reason::TimedOut, "the storage did not return the complete list in time"));
         }
-        Err(why) => return Err(Trouble::new(Reason::Unreachable, format!("the storage did not answer: {why}"))),
+        Err(reason) => return Err(Trouble::new(Reason::Unreachable, format!("the storage did not answer: {reason}"))),
     };
     if status == 200 {
-        let is = if body.len() == PAGE_MAX { "too large to be" } else { "not" };
-        let no_list = || Trouble::new(Reason::CannotTell, format!("the answer is {is} the list of a bucket"));
-        return parsed(&String::from_utf8_lossy(&body)).ok_or_else(no_list);
+        let qualifier = if body.len() == MAX_PAGE_BYTES { "too large to be" } else { "not" };
+        let no_list = || Trouble::new(Reason::CannotTell, format!("the answer is {qualifier} the list of a bucket"));
+        return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(no_list);
     }
     let code = code.unwrap_or_else(|| "no code".to_owned());
     let reason = if status == 403 { Reason::Forbidden } else { Reason::CannotTell };
-    let trouble = Trouble::new(reason, format!("the storage refuses to list the objects ({status} {code})"));
-    Err(if status == 403 { trouble.hint("allow `s3:ListBucket` on the bucket and its prefix") } else { trouble })
+    let error = Trouble::new(reason, format!("the storage refuses to list the objects ({status} {code})"));
+    Err(if status == 403 { error.hint("allow `s3:ListBucket` on the bucket and its prefix") } else { error })
 }
 
-/// Returns a body as a page; `None` where it is none.
-fn parsed(text: &str) -> Option<Page> {
-    if !text.contains("<ListBucketResult") || !text.trim_end().ends_with("</ListBucketResult>") {
+/// Parses a `ListBucketResult`. Returns `None` for any other document and for an incomplete one.
+fn parse_page(text: &str) -> Option<ObjectPage> {
+    let mut reader = XmlReader::new(text);
+    reader.skip_to("ListBucketResult")?;
+
+    let mut objects = Vec::new();
+    let mut is_truncated = false;
+    let mut token = None;
+    loop {
+        match reader.next_event()? {
+            Event::Start(tag) => match tag.name().0 {
+                "Contents" => objects.push(parse_object(&mut reader)?),
+                name @ "IsTruncated" => is_truncated = reader.read_text(name)?.trim() == "true",
+                name @ "NextContinuationToken" => token = Some(reader.read_text(name)?),
+                _ => {}
+            },
+            Event::End(tag) if tag.name().0 == "ListBucketResult" => break,
+            // The start tag was damaged, so an object would be missing from the result.
+            Event::End(tag) if tag.name().0 == "Contents" => return None,
+            _ => {}
+        }
+    }
+    if !reader.remaining().trim().is_empty() {
         return None;
     }
-    let of = |part: &str| {
-        let (inside, _) = part.split_once("</Contents>")?;
-        Some(Stored { key: element(inside, "Key")?, size: element(inside, "Size")?.trim().parse().ok()? })
-    };
-    let objects: Option<Vec<Stored>> = text.split("<Contents>").skip(1).map(of).collect();
-    let is_cut = element(text, "IsTruncated").is_some_and(|word| word.trim() == "true");
-    let next = element(text, "NextContinuationToken");
-    // A list that is cut and does not say where it goes on is no whole one.
-    if is_cut && next.is_none() { None } else { Some(Page { objects: objects?, next: next.filter(|_| is_cut) }) }
+
+    // A truncated listing without a token cannot be completed.
+    let continuation_token = if is_truncated { Some(token?) } else { None };
+    Some(ObjectPage { objects, continuation_token })
 }
 
-/// Returns the text of the first element of a name.
-pub(super) fn element(text: &str, name: &str) -> Option<String> {
-    let (_, rest) = text.split_once(&format!("<{name}>"))?;
-    let (inside, _) = rest.split_once(&format!("</{name}>"))?;
-    Some(unescaped(inside))
-}
-
-/// Returns a text of XML as it is meant.
-fn unescaped(text: &str) -> String {
-    let mut out = String::new();
-    let mut rest = text;
-    while let Some((before, after)) = rest.split_once('&') {
-        let Some((name, behind)) = after.split_once(';') else { break };
-        out.push_str(before);
-        let number = name.strip_prefix("#x").map(|hex| u32::from_str_radix(hex, 16));
-        let number = number.or_else(|| name.strip_prefix('#').map(str::parse));
-        let known = [("amp", '&'), ("lt", '<'), ("gt", '>'), ("quot", '"'), ("apos", '\'')];
-        let c = match number {
-            Some(number) => number.ok().and_then(char::from_u32),
-            None => known.iter().find(|(known, _)| *known == name).map(|(_, c)| *c),
-        };
-        out.push(c.unwrap_or(char::REPLACEMENT_CHARACTER));
-        rest = behind;
+/// Parses the rest of a `Contents` element after its start tag.
+fn parse_object(reader: &mut XmlReader<'_>) -> Option<Stored> {
+    let mut key = None;
+    let mut size = None;
+    loop {
+        match reader.next_event()? {
+            Event::Start(tag) => match tag.name().0 {
+                "Key" => key = Some(reader.read_text("Key")?),
+                "Size" => size = reader.read_text("Size")?.trim().parse().ok(),
+                "Contents" => return None,
+                _ => {}
+            },
+            Event::End(tag) if tag.name().0 == "Contents" => return Some(Stored { key: key?, size: size? }),
+            _ => {}
+        }
     }
-    out + rest
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    /// Returns a list with these objects.
+    /// Returns a `ListBucketResult` with `objects` and the extra elements in `more`.
     fn body(objects: &[(&str, u64)], more: &str) -> String {
         let object = |(key, size): &(&str, u64)| format!("<Contents><Key>{key}</Key><Size>{size}</Size></Contents>");
         let objects = objects.iter().map(object).collect::<Vec<_>>().concat();
@@ -154,22 +165,44 @@ mod tests {
     }
 
     #[test]
-    fn reads_keys_sizes_and_where_the_list_goes_on() {
+    fn parses_keys_sizes_and_the_continuation_token() {
         let text = body(&[("a&amp;b/&#x31;", 12), ("c&lt;", 0)], "<IsTruncated>false</IsTruncated>");
         let stored = |key: &str, size| Stored { key: key.to_owned(), size };
-        assert_eq!(parsed(&text), Some(Page { objects: vec![stored("a&b/1", 12), stored("c<", 0)], next: None }));
-        assert_eq!(unescaped("a&amp;b & c"), "a&b & c");
+        assert_eq!(
+            parse_page(&text),
+            Some(ObjectPage { objects: vec![stored("a&b/1", 12), stored("c<", 0)], continuation_token: None })
+        );
         let more = "<IsTruncated>true</IsTruncated><NextContinuationToken>t=</NextContinuationToken>";
-        let next = Some("t=".to_owned());
-        assert_eq!(parsed(&body(&[], more)), Some(Page { objects: Vec::new(), next }));
+        let continuation_token = Some("t=".to_owned());
+        assert_eq!(parse_page(&body(&[], more)), Some(ObjectPage { objects: Vec::new(), continuation_token }));
     }
 
     #[test]
-    fn half_a_list_is_none() {
+    fn parses_objects_with_attributes_and_cdata() {
+        let text =
+            body(&[("<![CDATA[ a</Key><Contents>&amp; ]]>", 1)], "").replacen("<Contents>", "<Contents id='1'>", 1);
+        let expected = Stored { key: " a</Key><Contents>&amp; ".to_owned(), size: 1 };
+        assert_eq!(parse_page(&text).unwrap().objects, [expected]);
+    }
+
+    #[test]
+    fn rejects_a_listing_that_is_cut_or_damaged() {
+        let text = body(&[("a", 1), ("b", 2)], "");
+        for length in 0..text.trim_end().len() {
+            assert_eq!(parse_page(&text[..length]), None, "{length}");
+        }
+        for tag in ["<Contents>", "</Contents>", "</Key>", "</Size>"] {
+            assert_eq!(parse_page(&text.replacen(tag, "", 1)), None, "{tag}");
+        }
+        assert_eq!(parse_page(&format!("{text}<html>")), None);
+    }
+
+    #[test]
+    fn rejects_incomplete_listings_and_other_documents() {
         let whole = body(&[("a", 1)], "");
         for text in [&whole[..whole.len() - 4], "<html>", "", &body(&[], "<IsTruncated>true</IsTruncated>")] {
-            assert_eq!(parsed(text), None, "{text}");
+            assert_eq!(parse_page(text), None, "{text}");
         }
-        assert_eq!(parsed(&whole.replace("<Size>1</Size>", "<Size>x</Size>")), None);
+        assert_eq!(parse_page(&whole.replace("<Size>1</Size>", "<Size>x</Size>")), None);
     }
 }

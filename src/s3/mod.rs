@@ -1,26 +1,27 @@
-//! The room of S3: places are asked, step by step, what a backup would ask of them. The only room that speaks S3.
+//! The S3 adapter: probes storages, lists objects, tests permissions, and manages MinIO access keys.
 //!
-//! What comes back is a log, as clients write it, with what the probe itself found. Reads alone, unless a marker is asked for;
-//! keys go to the one endpoint, in the headers of a request and nowhere else, and nothing of them comes back. No async leaves
-//! this room.
+//! A probe sends the requests that a backup would send and returns a log for `diagnose`. It only reads, unless a write
+//! test is requested. Credentials go only to the configured endpoint and are redacted from its responses.
+//! All public functions block; async code stays inside this module.
 
-mod accounts;
 mod admin;
-mod ask;
+mod admin_encryption;
 mod certificate;
-mod keys;
+mod connectivity;
+mod credentials;
+mod credentials_file;
+mod http_probe;
 mod list;
-mod marker;
-mod parts;
-mod place;
+mod location;
+mod multipart;
+mod permissions;
 mod policy;
-mod prove;
-mod reach;
 mod request;
-mod said;
-mod sealed;
+mod response;
 mod send;
 mod sign;
+mod write_test;
+mod xml;
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -30,78 +31,88 @@ use jiff::Timestamp;
 use crate::failure::{Failure, outside};
 use crate::model::probe::{ProbeFinding, ProbeLog};
 pub use admin::{Account, Admin, is_refused};
-pub use keys::Keys;
+pub use credentials::Keys;
 pub use list::{Stored, list};
-pub use place::{Place, Style, Trust, Unasked};
+pub use location::{Place, Style, Trust, Unasked};
+pub use permissions::{Call, Proof, prove};
 pub use policy::policy;
-pub use prove::{Call, Proof, prove};
+use response::Exchange;
 
-/// What is asked of one place.
+/// The settings for probing one location.
 #[derive(Debug, Clone)]
+// RENAME: StorageProbe
 pub struct Ask {
-    /// The place.
+    // RENAME: location
     pub place: Place,
-    /// The keys; without them no right is tried, and this is why: `no key was given`.
+    /// The credentials, or the reason why there are none. Permissions are only tested with credentials.
     pub keys: Result<Keys, String>,
-    /// The end of the name of an object that is written, read and removed; `None`: nothing is ever written.
+    /// The name of a test object to write, read and delete under the prefix. With `None`, nothing is written.
+    // RENAME: test_object
     pub marker: Option<String>,
-    /// Whether the place is tried as a new storage: lists in the old form and uploads in parts too.
+    /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a multipart upload.
+    // RENAME: is_new_target
     pub as_target: bool,
 }
 
-/// Asks every place at the same time what a backup would ask of it, and returns for each what was said, as lines of a log.
-/// Takes no longer than the deadline, whatever answers; one place never holds up another.
+/// Probes all locations in parallel and returns one log for each, within `timeout`.
 ///
 /// # Errors
-/// Of a place: fails where this machine can ask nothing at all there.
-pub fn probe(asks: &[Ask], deadline: Duration, now: Timestamp) -> Vec<Result<ProbeLog, Failure>> {
-    let end = Instant::now() + deadline;
+/// An entry is an error only if no request could be made, for example because the CA bundle is invalid.
+pub fn probe(requests: &[Ask], timeout: Duration, now: Timestamp) -> Vec<Result<ProbeLog, Failure>> {
+    let deadline = Instant::now() + timeout;
     thread::scope(|scope| {
-        let running: Vec<_> = asks.iter().map(|ask| scope.spawn(move || finished(one(ask, end, now))?)).collect();
-        running.into_iter().map(|thread| thread.join().expect("a probe never panics")).collect()
+        let threads: Vec<_> = requests
+            .iter()
+            .map(|request| scope.spawn(move || block_on(probe_location(request, deadline, now))?))
+            .collect();
+        threads.into_iter().map(|thread| thread.join().expect("a probe never panics")).collect()
     })
 }
 
-/// The log of a probe, and what each step came to in a few words.
+/// Collects the log of a probe and a short summary of each step.
 #[derive(Debug, Default)]
-struct Record {
+struct ProbeRecorder {
     log: ProbeLog,
-    steps: Vec<String>,
+    summaries: Vec<String>,
 }
 
-impl Record {
-    fn step(&mut self, step: impl Into<String>) {
-        self.steps.push(step.into());
+impl ProbeRecorder {
+    fn add_summary(&mut self, summary: impl Into<String>) {
+        self.summaries.push(summary.into());
     }
 
-    /// Returns the log with its steps in the last line.
-    fn finished(mut self) -> ProbeLog {
-        self.log.finding(ProbeFinding::Summary, &self.steps.join("; "));
+    fn add_exchange(&mut self, exchange: &Exchange, location: &Place) {
+        self.log.add_result(&exchange.to_result(location));
+        self.add_summary(exchange.summary().unwrap_or_default());
+    }
+
+    /// Returns the log, with the summaries as its last line.
+    fn finish(mut self) -> ProbeLog {
+        self.log.finding(ProbeFinding::Summary, &self.summaries.join("; "));
         self.log
     }
 }
 
-/// Runs a task to its end.
-fn finished<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
+/// Runs a future on a temporary runtime.
+fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
     let no_runtime = |error| outside(format!("no runtime to ask a storage: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
-    let done = runtime.block_on(task);
-    // A resolver that hangs must not hold the answer.
+    let output = runtime.block_on(task);
+    // Dropping the runtime would wait for a DNS lookup that hangs.
     runtime.shutdown_background();
-    Ok(done)
+    Ok(output)
 }
 
-/// Asks one place.
-async fn one(ask: &Ask, end: Instant, now: Timestamp) -> Result<ProbeLog, Failure> {
-    let mut record = Record::default();
-    record.log.finding(ProbeFinding::Context, &ask.place.line());
-    match &ask.keys {
-        Ok(keys) if keys.is_borrowed => record.log.finding(ProbeFinding::BorrowedKeys, ""),
-        Ok(keys) => record.log.finding(ProbeFinding::Context, &format!("keys {}", keys.from)),
-        Err(_) => record.log.finding(ProbeFinding::Context, "keys none"),
+async fn probe_location(request: &Ask, deadline: Instant, now: Timestamp) -> Result<ProbeLog, Failure> {
+    let mut recorder = ProbeRecorder::default();
+    recorder.log.finding(ProbeFinding::Context, &request.place.describe());
+    match &request.keys {
+        Ok(keys) if keys.is_borrowed => recorder.log.finding(ProbeFinding::BorrowedKeys, ""),
+        Ok(keys) => recorder.log.finding(ProbeFinding::Context, &format!("keys {}", keys.from)),
+        Err(_) => recorder.log.finding(ProbeFinding::Context, "keys none"),
     }
-    if reach::reach(&ask.place.endpoint, end, &mut record).await {
-        ask::ask(ask, end, now, &mut record).await?;
+    if connectivity::check(&request.place.endpoint, deadline, &mut recorder).await {
+        http_probe::run(request, deadline, now, &mut recorder).await?;
     }
-    Ok(record.finished())
+    Ok(recorder.finish())
 }

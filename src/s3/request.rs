@@ -1,77 +1,66 @@
-//! The requests of a probe, signed: health, the bucket without and with the key, a list of one object, the marker. Path style
-//! or the bucket's own host, as the place says.
+//! Builds and signs the S3 requests that leeward sends.
 
 use jiff::Timestamp;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, Url};
 use secrecy::ExposeSecret;
 
-use super::said::Step;
-use super::sign::{encoded_key, is_sendable, query, signed};
+use super::response::RequestKind;
+use super::sign::{encode_key, is_header_safe, query, sign_request};
 use super::{Keys, Place, Style};
 use crate::failure::{Failure, refused};
 use crate::redact::Redactor;
 
-/// One request.
-pub(super) struct Request {
-    /// What it is about.
-    pub(super) step: Step,
-    /// Its method.
+pub(super) struct S3Request {
+    pub(super) kind: RequestKind,
     pub(super) method: Method,
-    /// Its address.
     pub(super) url: Url,
-    /// Its headers, signature included.
     pub(super) headers: HeaderMap,
-    /// What is sent with it.
     pub(super) body: Vec<u8>,
-    /// Knows what of it must not come back: servers and proxies quote what they were sent.
+    /// Removes this request's credentials from the response, because servers and proxies may echo them.
     pub(super) redactor: Redactor,
 }
 
-impl Request {
-    pub(super) fn unsigned(step: Step, method: Method, url: Url) -> Self {
-        Self { step, method, url, headers: HeaderMap::new(), body: Vec::new(), redactor: Redactor::default() }
+impl S3Request {
+    pub(super) fn unsigned(kind: RequestKind, method: Method, url: Url) -> Self {
+        Self { kind, method, url, headers: HeaderMap::new(), body: Vec::new(), redactor: Redactor::default() }
     }
 }
 
-/// What signs requests for one bucket.
-pub(super) struct Signer {
-    /// The server.
+/// Builds signed requests for one bucket.
+pub(super) struct RequestSigner {
+    /// The URL of the server.
     pub(super) base: Url,
-    /// The bucket's own address.
     bucket: Url,
-    /// The region.
     region: String,
-    /// What lies before every key, with its slash.
+    /// Empty, or ends with a slash.
     prefix: String,
-    /// The keys.
+    /// Without credentials, requests stay unsigned.
     keys: Option<Keys>,
     /// The time of the signatures.
     now: Timestamp,
 }
 
-impl Signer {
-    /// Returns what signs for a place.
-    ///
+impl RequestSigner {
     /// # Errors
-    /// Refuses an endpoint that no request can be sent to, and keys that no header takes.
-    pub(super) fn new(place: &Place, keys: Option<&Keys>, now: Timestamp) -> Result<Self, Failure> {
-        let unusable = || refused(format!("`{}` is no endpoint that can be asked", place.endpoint.url()));
-        let base = Url::parse(place.endpoint.url()).map_err(|_| unusable())?;
-        let texts = keys.into_iter().flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
-        if texts.flatten().any(|text| !is_sendable(text.expose_secret())) {
+    /// Fails if the endpoint is not a valid URL, or if the credentials cannot be sent in a header.
+    pub(super) fn new(location: &Place, keys: Option<&Keys>, now: Timestamp) -> Result<Self, Failure> {
+        let invalid_endpoint = || refused(format!("`{}` is no endpoint that can be asked", location.endpoint.url()));
+        let base = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
+        let secrets = keys.into_iter().flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
+        if secrets.flatten().any(|text| !is_header_safe(text.expose_secret())) {
             return Err(refused("the keys hold a character that no key has"));
         }
         let mut bucket = base.clone();
-        match place.style {
-            Style::Path => bucket.set_path(&format!("/{}/", place.bucket)),
+        match location.style {
+            Style::Path => bucket.set_path(&format!("/{}/", location.bucket)),
             Style::Host => {
-                let host = format!("{}.{}", place.bucket, base.host_str().unwrap_or_default());
-                bucket.set_host(Some(&host)).map_err(|_| unusable())?;
+                let host = format!("{}.{}", location.bucket, base.host_str().unwrap_or_default());
+                bucket.set_host(Some(&host)).map_err(|_| invalid_endpoint())?;
             }
         }
-        let prefix = if place.prefix.is_empty() { String::new() } else { format!("{}/", place.prefix) };
-        Ok(Self { base, bucket, region: place.region.clone(), prefix, keys: keys.cloned(), now })
+        let prefix = if location.prefix.is_empty() { String::new() } else { format!("{}/", location.prefix) };
+        Ok(Self { base, bucket, region: location.region.clone(), prefix, keys: keys.cloned(), now })
     }
 
     /// Returns the key of an object below the prefix.
@@ -79,141 +68,155 @@ impl Signer {
         format!("{}{name}", self.prefix)
     }
 
-    /// Returns the requests that only read.
-    pub(super) fn reads(&self) -> Vec<Request> {
-        let health = |step, path: &str| {
-            Request::unsigned(step, Method::GET, self.base.join(path).expect("the path is a constant"))
+    /// Returns MinIO's health checks and an anonymous `HeadBucket`. With credentials, adds a signed one and a listing.
+    pub(super) fn read_only_requests(&self) -> Vec<S3Request> {
+        let health = |kind, path: &str| {
+            S3Request::unsigned(kind, Method::GET, self.base.join(path).expect("the path is a constant"))
         };
         let mut requests = vec![
-            health(Step::Live, "/minio/health/live"),
-            health(Step::Cluster, "/minio/health/cluster"),
-            Request::unsigned(Step::Unsigned, Method::HEAD, self.bucket.clone()),
+            health(RequestKind::Liveness, "/minio/health/live"),
+            health(RequestKind::ClusterHealth, "/minio/health/cluster"),
+            S3Request::unsigned(RequestKind::AnonymousHead, Method::HEAD, self.bucket.clone()),
         ];
         if self.keys.is_some() {
-            requests.push(self.head());
-            // A bucket's own address with a query is its list.
-            let url = self.asking(&[("list-type", "2"), ("max-keys", "1"), ("prefix", &self.prefix)]);
-            requests.push(self.signed(Request::unsigned(Step::List, Method::GET, url)));
+            requests.push(self.head_bucket());
+            let url = self.bucket_url_with(&[("list-type", "2"), ("max-keys", "1"), ("prefix", &self.prefix)]);
+            requests.push(self.sign(S3Request::unsigned(RequestKind::List, Method::GET, url)));
         }
         requests
     }
 
-    /// Returns the request that asks for the bucket.
-    pub(super) fn head(&self) -> Request {
-        self.signed(Request::unsigned(Step::Head, Method::HEAD, self.bucket.clone()))
+    pub(super) fn head_bucket(&self) -> S3Request {
+        self.sign(S3Request::unsigned(RequestKind::Head, Method::HEAD, self.bucket.clone()))
     }
 
-    /// Returns the request that makes the bucket.
-    pub(super) fn make_bucket(&self) -> Request {
-        self.signed(Request::unsigned(Step::Create, Method::PUT, self.bucket.clone()))
+    pub(super) fn make_bucket(&self) -> S3Request {
+        self.sign(S3Request::unsigned(RequestKind::CreateBucket, Method::PUT, self.bucket.clone()))
     }
 
-    /// Returns the request that lists keys: those that start with a text, behind a page's end.
-    pub(super) fn list(&self, start: &str, after: Option<&str>) -> Request {
-        let mut fields = vec![("list-type", "2"), ("prefix", start)];
-        fields.extend(after.map(|after| ("continuation-token", after)));
-        self.signed(Request::unsigned(Step::List, Method::GET, self.asking(&fields)))
+    /// Lists the keys that start with `prefix`. `token` is the continuation token of the previous page.
+    pub(super) fn list(&self, prefix: &str, token: Option<&str>) -> S3Request {
+        let mut fields = vec![("list-type", "2"), ("prefix", prefix)];
+        fields.extend(token.map(|token| ("continuation-token", token)));
+        self.sign(S3Request::unsigned(RequestKind::List, Method::GET, self.bucket_url_with(&fields)))
     }
 
-    /// Returns the request that writes an object.
-    pub(super) fn put(&self, key: &str, body: Vec<u8>) -> Request {
-        self.signed(Request { body, ..Request::unsigned(Step::Put, Method::PUT, self.object(key)) })
+    pub(super) fn put(&self, key: &str, body: Vec<u8>) -> S3Request {
+        self.sign(S3Request { body, ..S3Request::unsigned(RequestKind::Put, Method::PUT, self.object_url(key)) })
     }
 
-    /// Returns the request that reads an object.
-    pub(super) fn get(&self, key: &str) -> Request {
-        self.signed(Request::unsigned(Step::Get, Method::GET, self.object(key)))
+    pub(super) fn get(&self, key: &str) -> S3Request {
+        self.sign(S3Request::unsigned(RequestKind::Get, Method::GET, self.object_url(key)))
     }
 
-    /// Returns the request that removes an object, or one version of it.
-    pub(super) fn delete(&self, key: &str, version: Option<&str>) -> Request {
-        let mut url = self.object(key);
+    /// Deletes an object, or one version of it.
+    pub(super) fn delete(&self, key: &str, version: Option<&str>) -> S3Request {
+        let mut url = self.object_url(key);
         url.set_query(version.map(|version| query(&[("versionId", version)])).as_deref());
-        self.signed(Request::unsigned(Step::Delete, Method::DELETE, url))
+        self.sign(S3Request::unsigned(RequestKind::Delete, Method::DELETE, url))
     }
 
-    /// Returns the request that lists one object in the old form.
-    pub(super) fn old_list(&self) -> Request {
-        let url = self.asking(&[("max-keys", "1"), ("prefix", &self.prefix)]);
-        self.signed(Request::unsigned(Step::OldList, Method::GET, url))
+    /// Lists at most one object with the original `ListObjects` API.
+    pub(super) fn list_v1(&self) -> S3Request {
+        let url = self.bucket_url_with(&[("max-keys", "1"), ("prefix", &self.prefix)]);
+        self.sign(S3Request::unsigned(RequestKind::ListV1, Method::GET, url))
     }
 
-    /// Returns the request that lists the bucket, whatever lies in it.
-    pub(super) fn bare_list(&self) -> Request {
-        self.signed(Request::unsigned(Step::List, Method::GET, self.asking(&[("list-type", "2")])))
+    pub(super) fn list_without_prefix(&self) -> S3Request {
+        self.sign(S3Request::unsigned(RequestKind::List, Method::GET, self.bucket_url_with(&[("list-type", "2")])))
     }
 
-    /// Returns the request that begins an upload in parts.
-    pub(super) fn begin(&self, key: &str) -> Request {
-        self.uploading((Step::Begin, Method::POST), key, &[("uploads", "")], Vec::new())
+    /// Starts a multipart upload.
+    pub(super) fn create_upload(&self, key: &str) -> S3Request {
+        self.multipart_request(RequestKind::CreateUpload, Method::POST, key, &[("uploads", "")], Vec::new())
     }
 
-    /// Returns the request that uploads the one part.
-    pub(super) fn part(&self, key: &str, id: &str, body: Vec<u8>) -> Request {
-        self.uploading((Step::Part, Method::PUT), key, &[("partNumber", "1"), ("uploadId", id)], body)
+    /// Uploads the first and only part.
+    pub(super) fn upload_part(&self, key: &str, upload_id: &str, body: Vec<u8>) -> S3Request {
+        self.multipart_request(
+            RequestKind::UploadPart,
+            Method::PUT,
+            key,
+            &[("partNumber", "1"), ("uploadId", upload_id)],
+            body,
+        )
     }
 
-    /// Returns the request that makes an object of the part.
-    pub(super) fn complete(&self, key: &str, id: &str, tag: &str) -> Request {
+    pub(super) fn complete_upload(&self, key: &str, upload_id: &str, etag: &str) -> S3Request {
         let body = format!(
-            "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{tag}</ETag></Part></CompleteMultipartUpload>"
+            "<CompleteMultipartUpload><Part><PartNumber>1</PartNumber><ETag>{etag}</ETag></Part></CompleteMultipartUpload>"
         );
-        self.uploading((Step::Complete, Method::POST), key, &[("uploadId", id)], body.into_bytes())
+        self.multipart_request(
+            RequestKind::CompleteUpload,
+            Method::POST,
+            key,
+            &[("uploadId", upload_id)],
+            body.into_bytes(),
+        )
     }
 
-    /// Returns the request that gives an upload up.
-    pub(super) fn abort(&self, key: &str, id: &str) -> Request {
-        self.uploading((Step::Abort, Method::DELETE), key, &[("uploadId", id)], Vec::new())
+    pub(super) fn abort_upload(&self, key: &str, upload_id: &str) -> S3Request {
+        self.multipart_request(RequestKind::AbortUpload, Method::DELETE, key, &[("uploadId", upload_id)], Vec::new())
     }
 
-    /// Returns a request of an upload in parts.
-    fn uploading(&self, (step, method): (Step, Method), key: &str, fields: &[(&str, &str)], body: Vec<u8>) -> Request {
-        let mut url = self.object(key);
+    fn multipart_request(
+        &self,
+        kind: RequestKind,
+        method: Method,
+        key: &str,
+        fields: &[(&str, &str)],
+        body: Vec<u8>,
+    ) -> S3Request {
+        let mut url = self.object_url(key);
         url.set_query(Some(&query(fields)));
-        self.signed(Request { body, ..Request::unsigned(step, method, url) })
+        self.sign(S3Request { body, ..S3Request::unsigned(kind, method, url) })
     }
 
-    /// Returns the bucket's address with a query.
-    fn asking(&self, fields: &[(&str, &str)]) -> Url {
+    fn bucket_url_with(&self, fields: &[(&str, &str)]) -> Url {
         let mut url = self.bucket.clone();
         url.set_query(Some(&query(fields)));
         url
     }
 
-    /// Returns the address of an object.
-    fn object(&self, key: &str) -> Url {
+    fn object_url(&self, key: &str) -> Url {
         let mut url = self.bucket.clone();
-        url.set_path(&format!("{}{}", url.path(), encoded_key(key)));
+        url.set_path(&format!("{}{}", url.path(), encode_key(key)));
         url
     }
 
-    /// Returns a request signed, where there are keys.
-    pub(super) fn signed(&self, request: Request) -> Request {
+    /// Signs the request if there are credentials.
+    pub(super) fn sign(&self, request: S3Request) -> S3Request {
         let Some(keys) = &self.keys else { return request };
-        let (headers, signature) = signed(keys, &self.region, self.now, &request);
-        Request { headers, redactor: redactor(keys, &signature), ..request }
+        let (headers, signature) = sign_request(keys, &self.region, self.now, &request);
+        S3Request { headers, redactor: redactor(keys, &signature), ..request }
     }
 }
 
 fn redactor(keys: &Keys, signature: &str) -> Redactor {
-    let texts = [Some(&keys.secret), keys.token.as_ref(), Some(&keys.access)].into_iter().flatten();
-    Redactor::new(texts.map(ExposeSecret::expose_secret).chain([signature]))
+    let secrets = [Some(&keys.secret), keys.token.as_ref(), Some(&keys.access)].into_iter().flatten();
+    Redactor::new(secrets.map(ExposeSecret::expose_secret).chain([signature]))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn redactor_of_test() -> Redactor {
+    fn example_redactor() -> Redactor {
         let value = |name: &str| {
-            let of = [("AWS_ACCESS_KEY_ID", "sesame-key"), ("AWS_SECRET_ACCESS_KEY", "sesame/secret+1")];
-            Some(of.iter().find(|(known, _)| *known == name).map_or("sesame+token/==", |(_, value)| value).to_owned())
+            let variables = [("AWS_ACCESS_KEY_ID", "sesame-key"), ("AWS_SECRET_ACCESS_KEY", "sesame/secret+1")];
+            Some(
+                variables
+                    .iter()
+                    .find(|(known, _)| *known == name)
+                    .map_or("sesame+token/==", |(_, value)| value)
+                    .to_owned(),
+            )
         };
         redactor(&Keys::named(value, "x").unwrap(), "5e5a3e0123456789")
     }
 
     #[test]
-    fn no_form_of_a_key_comes_back() {
+    fn redacts_echoed_credentials_in_any_encoding() {
         for text in [
             "key sesame-key, secret sesame/secret+1, token sesame+token/==, signature 5e5a3e0123456789",
             "login?rd=https%3A%2F%2Fm%2Fb%3FX-Amz-Security-Token%3Dsesame%2Btoken%2F%3D%3D%26X-Amz-Signature%3D5e5a3e0123456789",
@@ -222,10 +225,13 @@ mod tests {
             "<a href=\"?t=sesame&#43;token&#x2F;==\">",
             "sesame%2Fsecret%2B1",
         ] {
-            let said = redactor_of_test().message(text, 999);
-            assert!(!said.contains("sesame") && !said.contains("5e5a3e") && said.contains("***"), "{said}");
+            let redacted = example_redactor().message(text, 999);
+            assert!(
+                !redacted.contains("sesame") && !redacted.contains("5e5a3e") && redacted.contains("***"),
+                "{redacted}"
+            );
         }
-        assert_eq!(redactor_of_test().message("100% of a+b", 99), "100% of a+b");
+        assert_eq!(example_redactor().message("100% of a+b", 99), "100% of a+b");
         assert_eq!(Redactor::default().message("a%2Fb", 99), "a%2Fb");
     }
 }

@@ -1,80 +1,88 @@
-//! One request to a place: the client that the place asks for, and what came back of it, up to a size and a deadline. Redirects
-//! are not followed and no proxy is used: the pods of a backup have neither.
+//! Sends one S3 request, with a deadline and a limit on the response size.
+//!
+//! Like the backup pods, the client follows no redirects and uses no proxy.
 
 use std::time::{Duration, Instant};
 
 use reqwest::{Certificate, Client, Url};
 
-use super::request::Request;
-use super::said::Said;
+use super::request::S3Request;
+use super::response::Exchange;
 use super::{Place, Trust};
 use crate::failure::{Failure, outside, refused};
 use crate::http_client;
+use crate::suggestion::{Hint, placeholder};
 
-/// How much of a body is read.
-const BODY_MAX: usize = 64 << 10;
+/// Only this much of a body is searched for an error.
+const MAX_BODY_BYTES: usize = 64 << 10;
 
-/// Returns the client for a place.
-pub(super) fn client(place: &Place) -> Result<Client, Failure> {
+/// Returns an HTTP client with the TLS settings of `location`.
+pub(super) fn build_client(location: &Place) -> Result<Client, Failure> {
     let builder = http_client::builder().no_proxy();
-    let builder = match &place.trust {
-        // What is not encrypted needs no certificates.
-        _ if !place.is_encrypted() => builder.tls_certs_only([]),
+    let builder = match &location.trust {
+        // Plain HTTP must work on a machine without CA certificates.
+        _ if !location.is_encrypted() => builder.tls_certs_only([]),
         Trust::Machine => builder,
         Trust::Any | Trust::Unread { .. } => builder.tls_danger_accept_invalid_certs(true),
         Trust::Bundle(pem) => {
-            let none = || refused("the CA bundle holds no certificate in PEM").hint("--ca-file FILE");
-            let certificates = Certificate::from_pem_bundle(pem).map_err(|_| none())?;
+            let no_certificates = || {
+                refused("the CA bundle holds no certificate in PEM").hint(Hint::flag("--ca-file", placeholder("FILE")))
+            };
+            let certificates = Certificate::from_pem_bundle(pem).map_err(|_| no_certificates())?;
             if certificates.is_empty() {
-                return Err(none());
+                return Err(no_certificates());
             }
             builder.tls_certs_only(certificates)
         }
     };
     builder.build().map_err(|_| {
         outside("no certificates of authorities are on this machine, so no server can be trusted")
-            .hint("--ca-file FILE")
+            .hint(Hint::flag("--ca-file", placeholder("FILE")))
     })
 }
 
-/// Returns how much time is left, never none: a socket takes no zero.
-pub(super) fn left(end: Instant) -> Duration {
-    end.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))
+/// Returns the time until `deadline`, but at least 1 ms, because sockets reject a zero timeout.
+pub(super) fn time_left(deadline: Instant) -> Duration {
+    deadline.saturating_duration_since(Instant::now()).max(Duration::from_millis(1))
 }
 
-/// Returns an address as `-v` shows it.
+/// Returns the part of a URL that `-v` logs.
 pub(super) fn without_query(url: &Url) -> &str {
     url.as_str().split('?').next().unwrap_or_default()
 }
 
-/// Sends a request and returns what was said, or why nothing was.
-pub(super) async fn send(client: &Client, request: Request, end: Instant) -> Said {
-    whole(client, request, end, BODY_MAX).await.0
+pub(super) async fn send(client: &Client, request: S3Request, deadline: Instant) -> Exchange {
+    send_and_read(client, request, deadline, MAX_BODY_BYTES).await.0
 }
 
-/// Sends a request; returns the outcome and at most `most` bytes of the body.
-pub(super) async fn whole(client: &Client, request: Request, end: Instant, most: usize) -> (Said, Vec<u8>) {
-    let Request { step, method, url, headers, body, redactor } = request;
+/// Like [`send`], but also returns up to `max_bytes` of the body.
+pub(super) async fn send_and_read(
+    client: &Client,
+    request: S3Request,
+    deadline: Instant,
+    max_bytes: usize,
+) -> (Exchange, Vec<u8>) {
+    let S3Request { kind, method, url, headers, body, redactor } = request;
     let _call = tracing::info_span!("storage", %method, url = %without_query(&url));
-    let begun = Instant::now();
-    let asked = async {
+    let started = Instant::now();
+    let round_trip = async {
         let mut response = client.request(method, url).headers(headers).body(body).send().await?;
         let status = response.status().as_u16();
         let headers = response.headers().clone();
         let mut body = Vec::new();
-        while let Some(part) = response.chunk().await? {
-            body.extend_from_slice(&part[..part.len().min(most - body.len())]);
-            if body.len() >= most {
+        while let Some(chunk) = response.chunk().await? {
+            body.extend_from_slice(&chunk[..chunk.len().min(max_bytes - body.len())]);
+            if body.len() >= max_bytes {
                 break;
             }
         }
-        let read = &body[..body.len().min(BODY_MAX)];
-        Ok::<_, reqwest::Error>((Said::answered((step, status), &headers, read, &redactor), body))
+        let body_start = &body[..body.len().min(MAX_BODY_BYTES)];
+        Ok::<_, reqwest::Error>((Exchange::from_response(kind, status, &headers, body_start, &redactor), body))
     };
-    let (said, body) = match tokio::time::timeout(left(end), asked).await {
-        Ok(Ok(answer)) => answer,
-        Ok(Err(error)) => (Said::unanswered(step, Some(&error.without_url())), Vec::new()),
-        Err(_) => (Said::unanswered(step, None), Vec::new()),
+    let (exchange, body) = match tokio::time::timeout(time_left(deadline), round_trip).await {
+        Ok(Ok(response)) => response,
+        Ok(Err(error)) => (Exchange::unanswered(kind, Some(&error.without_url())), Vec::new()),
+        Err(_) => (Exchange::unanswered(kind, None), Vec::new()),
     };
-    (Said { took: begun.elapsed(), ..said }, body)
+    (Exchange { duration: started.elapsed(), ..exchange }, body)
 }

@@ -18,6 +18,7 @@ pub mod observed;
 pub mod path;
 pub mod percent;
 pub mod probe;
+pub mod probe_result;
 pub mod quantity;
 pub mod revision;
 pub mod shell;

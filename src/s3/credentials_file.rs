@@ -1,5 +1,7 @@
-//! The accounts of a file of keys: JSON, YAML, a table or lines become names and values, and one table says which names hold
-//! keys. Must never show a value, nor take a comment, a command or a variable for one.
+//! Finds S3 credentials in a file written by a user or by a tool such as `aws`, `mc` or `kubectl`.
+//!
+//! JSON, YAML, CSV, INI and shell syntax are all reduced to profiles of names and values. [`KEY_NAMES`] then picks the
+//! keys. Commands and variables are rejected instead of evaluated, and errors never contain a key.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -7,16 +9,16 @@ use std::sync::LazyLock;
 use regex::Regex;
 use serde_json::Value;
 
-use super::keys::decoded;
+use super::credentials::decode_base64;
 use crate::failure::{Failure, refused};
 use crate::model::yaml;
 
-/// The names of an access key, its secret key and its session token, without case and signs. Where a file has several such
-/// pairs, the first of these counts.
-const NAMES: [[&str; 3]; 6] = [
+/// Known names for `[access key, secret key, session token]`, in lowercase and without punctuation.
+/// If a profile matches several rows, the first one wins.
+const KEY_NAMES: [[&str; 3]; 6] = [
     // Shells, the files of the aws CLI, the operator's Secrets.
     ["awsaccesskeyid", "awssecretaccesskey", "awssessiontoken"],
-    // What AWS answers, as JSON and as a table; rclone.
+    // JSON and CSV output of AWS, and rclone.
     ["accesskeyid", "secretaccesskey", "sessiontoken"],
     // mc, the MinIO console, s3cmd.
     ["accesskey", "secretkey", "sessiontoken"],
@@ -25,23 +27,23 @@ const NAMES: [[&str; 3]; 6] = [
     ["rootuser", "rootpassword", ""],
     ["minioaccesskey", "miniosecretkey", ""],
 ];
-/// The commands that assign what follows.
-const COMMANDS: [&str; 5] = ["declare", "env", "export", "set", "typeset"];
-/// Stands for what a shell would compute.
-const COMPUTED: char = '\0';
+/// Shell commands whose arguments are variable assignments.
+const ASSIGNMENT_COMMANDS: [&str; 5] = ["declare", "env", "export", "set", "typeset"];
+/// Replaces text whose real value is unknown, such as a shell expansion or an encrypted value.
+const NOT_LITERAL: char = '\0';
 
-/// What a file says of one account: values by name.
-struct Account {
+/// The settings of one account: an INI section, a CSV row, or a JSON or YAML object.
+struct Profile {
     name: String,
     values: BTreeMap<String, String>,
 }
 
-impl Account {
+impl Profile {
     fn new(name: &str) -> Self {
         Self { name: name.to_owned(), values: BTreeMap::new() }
     }
 
-    /// Adds a value; the last one of a name counts, as in a shell.
+    /// Sets a value under its normalized name. As in a shell, the last assignment wins.
     fn add(&mut self, name: &str, value: impl Into<String>) {
         let name: String = name.chars().filter(char::is_ascii_alphanumeric).collect::<String>().to_ascii_lowercase();
         let name = match name.as_str() {
@@ -53,53 +55,67 @@ impl Account {
         self.values.insert(name.to_owned(), value.into());
     }
 
-    /// Returns what the account is called.
     fn name(&self) -> &str {
-        let own = ["alias", "username"].iter().find_map(|name| self.values.get(*name));
-        own.map_or(&self.name, String::as_str)
+        let declared_name = ["alias", "username"].iter().find_map(|name| self.values.get(*name));
+        declared_name.map_or(&self.name, String::as_str)
     }
 
     /// Returns access key, secret key and session token.
     fn keys(&self) -> Option<[String; 3]> {
-        let of = |name: &str| self.values.get(name).cloned().unwrap_or_default();
-        NAMES.iter().map(|names| names.map(of)).find(|[access, secret, _]| !access.is_empty() && !secret.is_empty())
+        let value_of = |name: &str| self.values.get(name).cloned().unwrap_or_default();
+        KEY_NAMES
+            .iter()
+            .map(|names| names.map(value_of))
+            .find(|[access, secret, _]| !access.is_empty() && !secret.is_empty())
     }
 }
 
-/// Returns access key, secret key and session token of a file's one account, else of the one that `profile` names, else of
-/// `default`.
+/// Returns `[access key, secret key, session token]`. The token is empty if the file has none.
+///
+/// If the file has several profiles, `wanted_name` selects one. It defaults to `default`.
 ///
 /// # Errors
-/// Refuses a file without keys, with several accounts of which none is meant, and with something else in place of a key.
-pub(super) fn of_file(text: &str, profile: Option<&str>) -> Result<[String; 3], Failure> {
-    let with_keys = |read: fn(&str) -> Vec<Account>| -> Vec<_> {
-        read(text).iter().filter_map(|account| Some((account.keys()?, account.name().to_owned()))).collect()
-    };
-    let mut accounts = [structured, table, lines].into_iter().map(with_keys);
-    let accounts = accounts.find(|accounts| !accounts.is_empty()).unwrap_or_default();
-    let profile = profile.unwrap_or("default");
-    let meant: Vec<_> = accounts.iter().filter(|(_, name)| accounts.len() == 1 || name == profile).collect();
-    let [(keys, _)] = meant[..] else {
-        if accounts.is_empty() {
-            return Err(without_keys(text));
+/// Fails if the file has no keys, if no single profile is selected, or if a key is not a literal value.
+pub(super) fn parse(text: &str, wanted_name: Option<&str>) -> Result<[String; 3], Failure> {
+    let mut profiles = Vec::new();
+    for parser in [parse_json_or_yaml, parse_csv, parse_shell_or_ini] {
+        for profile in parser(text) {
+            if let Some(keys) = profile.keys() {
+                profiles.push((keys, profile.name().to_owned()));
+            }
         }
-        let names: Vec<_> = accounts.iter().take(9).map(|(_, name)| format!("`{name}`")).collect();
-        let fact = format!("it has {} accounts, and none is `{profile}`: {}", accounts.len(), names.join(", "));
-        return Err(refused(fact).hint("export AWS_PROFILE=NAME"));
+        if !profiles.is_empty() {
+            break;
+        }
+    }
+
+    let wanted_name = wanted_name.unwrap_or("default");
+    let selected: Vec<_> = profiles.iter().filter(|(_, name)| profiles.len() == 1 || name == wanted_name).collect();
+    let [(keys, _)] = selected[..] else {
+        if profiles.is_empty() {
+            return Err(no_keys_error(text));
+        }
+        let names: Vec<_> = profiles.iter().take(9).map(|(_, name)| format!("`{name}`")).collect();
+        let message = format!("it has {} accounts, and none is `{wanted_name}`: {}", profiles.len(), names.join(", "));
+        return Err(refused(message).hint("export AWS_PROFILE=NAME"));
     };
-    check(keys)?;
-    // `kubectl get secret -o jsonpath={.data}` prints the same values as the Secret itself.
-    let plain =
-        keys.each_ref().map(|key| decoded(key).filter(|text| !text.contains(|c: char| c.is_control() && c != '\n')));
-    Ok(match plain {
+    require_literals(keys)?;
+
+    // Values copied from a Secret's `data` are base64, and the file may give no other sign of that.
+    let decoded = keys
+        .each_ref()
+        .map(|key| decode_base64(key).filter(|text| !text.contains(|c: char| c.is_control() && c != '\n')));
+    Ok(match decoded {
         [Some(access), Some(secret), token] => [access, secret, token.unwrap_or_default()],
         _ => keys.clone(),
     })
 }
 
-/// Returns the refusal of a file without keys.
-fn without_keys(text: &str) -> Failure {
-    if ["credential_process", "role_arn", "sso_session", "sso_start_url"].iter().any(|way| text.contains(way)) {
+fn no_keys_error(text: &str) -> Failure {
+    if ["credential_process", "role_arn", "sso_session", "sso_start_url"]
+        .iter()
+        .any(|setting_name| text.contains(setting_name))
+    {
         let hint = "aws configure export-credentials --format env > FILE";
         return refused("it says how the aws CLI gets keys, but has none").hint(hint);
     }
@@ -107,128 +123,132 @@ fn without_keys(text: &str) -> Failure {
     refused("it has no access key with a secret key").hint(hint)
 }
 
-/// Refuses what stands for a key and is none.
-fn check(keys: &[String; 3]) -> Result<(), Failure> {
-    static OTHER: LazyLock<Regex> = LazyLock::new(|| {
+/// Rejects commands, variables, placeholders and encrypted values.
+fn require_literals(keys: &[String; 3]) -> Result<(), Failure> {
+    static NON_LITERAL: LazyLock<Regex> = LazyLock::new(|| {
         Regex::new(r"\x00|^(\$[({]|\$[A-Z_]+$|\(|`|%\w+%$|\{\{|<.*>$|ENC\[|\d+ bytes$)").expect("the pattern is valid")
     });
     let parts = ["access key", "secret key", "session token"];
-    match keys.iter().zip(parts).find(|(key, _)| OTHER.is_match(key)) {
+    match keys.iter().zip(parts).find(|(key, _)| NON_LITERAL.is_match(key)) {
         Some((_, part)) => {
-            let fact = format!("its {part} is not written out: it is a command, a variable, encrypted, or a number");
-            Err(refused(fact).hint("write the key itself, in single quotes"))
+            let message = format!("its {part} is not written out: it is a command, a variable, encrypted, or a number");
+            Err(refused(message).hint("write the key itself, in single quotes"))
         }
         None => Ok(()),
     }
 }
 
-/// Returns the accounts of JSON and YAML: each object that has keys, by the name of its Kubernetes object, else its own.
-fn structured(text: &str) -> Vec<Account> {
-    let mut accounts = Vec::new();
-    // mc writes one object a line, which is no YAML.
+/// Returns one profile per object. It is named after the enclosing Kubernetes object, or else after its map key.
+fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
+    let mut profiles = Vec::new();
+    // `mc` writes one JSON object per line, which is not valid YAML.
     let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text).into_iter().collect();
     let documents = json.or_else(|_| yaml::documents(text)).unwrap_or_default();
     for document in &documents {
-        walk("", document, &mut accounts);
+        collect_profiles("", document, &mut profiles);
     }
-    accounts
+    profiles
 }
 
-/// Adds the accounts of a value.
-fn walk(name: &str, value: &Value, accounts: &mut Vec<Account>) {
+fn collect_profiles(name: &str, value: &Value, profiles: &mut Vec<Profile>) {
     match value {
-        Value::Array(values) => values.iter().for_each(|value| walk(name, value, accounts)),
+        Value::Array(values) => values.iter().for_each(|value| collect_profiles(name, value, profiles)),
         Value::Object(fields) => {
-            let own = value.pointer("/metadata/name").and_then(Value::as_str);
-            let mut account = Account::new(name);
+            let declared_name = value.pointer("/metadata/name").and_then(Value::as_str);
+            let mut profile = Profile::new(name);
             for (key, value) in fields {
-                walk(own.unwrap_or(key), value, accounts);
+                collect_profiles(declared_name.unwrap_or(key), value, profiles);
                 match value {
                     // A SealedSecret.
-                    Value::String(_) if name == "encryptedData" => account.add(key, COMPUTED),
-                    Value::String(text) => account.add(key, text),
-                    // YAML may have changed what was written: `1e3` is 1000.
-                    Value::Number(_) | Value::Bool(_) => account.add(key, COMPUTED),
+                    Value::String(_) if name == "encryptedData" => profile.add(key, NOT_LITERAL),
+                    Value::String(text) => profile.add(key, text),
+                    // The YAML parser loses the original spelling: `1e3` becomes 1000.
+                    Value::Number(_) | Value::Bool(_) => profile.add(key, NOT_LITERAL),
                     _ => {}
                 }
             }
-            accounts.push(account);
+            profiles.push(profile);
         }
         _ => {}
     }
 }
 
-/// Returns the accounts of a table with a head, one a line.
-fn table(text: &str) -> Vec<Account> {
+/// Returns one profile per row after the header.
+fn parse_csv(text: &str) -> Vec<Profile> {
     let cells =
         |line: &str| line.split([',', ';', '\t']).map(|cell| cell.trim_matches(['"', ' ']).to_owned()).collect();
     let mut rows = text.lines().map(cells);
-    let head: Vec<String> = rows.next().unwrap_or_default();
-    let account = |(row, number): (Vec<String>, u32)| {
-        let mut account = Account::new(&format!("line {number}"));
-        head.iter().zip(row).for_each(|(name, value)| account.add(name, value));
-        account
-    };
-    rows.zip(2..).map(account).collect()
+    let header: Vec<String> = rows.next().unwrap_or_default();
+    let mut profiles = Vec::new();
+    for (line_number, row) in (2..).zip(rows) {
+        let mut profile = Profile::new(&format!("line {line_number}"));
+        for (name, value) in header.iter().zip(row) {
+            profile.add(name, value);
+        }
+        profiles.push(profile);
+    }
+    profiles
 }
 
-/// Returns the accounts of lines: what a shell assigns, and the sections of a settings file.
-fn lines(text: &str) -> Vec<Account> {
-    let mut accounts = vec![Account::new("default")];
+/// Returns one profile per INI section. Assignments before the first section form the profile `default`.
+fn parse_shell_or_ini(text: &str) -> Vec<Profile> {
+    let mut profiles = vec![Profile::new("default")];
     for line in text.lines().map(str::trim).filter(|line| !line.starts_with(['#', ';'])) {
         if let Some(name) = line.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
-            accounts.push(Account::new(name.strip_prefix("profile ").unwrap_or(name).trim()));
+            profiles.push(Profile::new(name.strip_prefix("profile ").unwrap_or(name).trim()));
             continue;
         }
-        let is_section = accounts.len() > 1;
-        let account = accounts.last_mut().expect("there is one");
+        let is_section = profiles.len() > 1;
+        let profile = profiles.last_mut().expect("the list starts with one entry");
         let is_setting = |(name, value): &(&str, &str)| is_section || name.ends_with(' ') || value.starts_with(' ');
         if let Some((name, value)) = line.split_once('=').filter(is_setting) {
-            account.add(name, setting(value.trim()));
+            profile.add(name, ini_value(value.trim()));
             continue;
         }
-        for words in commands(line) {
+        for words in split_shell_commands(line) {
             match &words.iter().map(String::as_str).collect::<Vec<_>>()[..] {
                 // fish and csh.
-                ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => account.add(name, *value),
-                [first, ..] if first.contains('=') || COMMANDS.contains(&first.to_ascii_lowercase().as_str()) => {
-                    assign(&words, account);
+                ["set", _, name, value] | ["setenv", name, value] if !name.contains('=') => profile.add(name, *value),
+                [first, ..]
+                    if first.contains('=') || ASSIGNMENT_COMMANDS.contains(&first.to_ascii_lowercase().as_str()) =>
+                {
+                    add_assignments(&words, profile);
                 }
                 _ => {}
             }
         }
     }
-    accounts
+    profiles
 }
 
-/// Adds what a command assigns. A word behind a value belongs to it, and only quotes would have told a shell so.
-fn assign(words: &[String], account: &mut Account) {
+/// Adds the `NAME=value` words of a command. `NAME=a b` is ambiguous without quotes, so it is marked as not literal.
+fn add_assignments(words: &[String], profile: &mut Profile) {
     let mut last = None;
     for word in words {
         if let Some((name, value)) = word.split_once('=') {
-            account.add(name, value);
+            profile.add(name, value);
             last = Some(name);
         } else if let Some(name) = last {
-            account.add(name, COMPUTED);
+            profile.add(name, NOT_LITERAL);
         }
     }
 }
 
-/// Returns the value of a setting, without its quotes and the comment behind it.
-fn setting(value: &str) -> &str {
+/// Removes the quotes or the trailing comment from an INI value.
+fn ini_value(value: &str) -> &str {
     let quoted = ['"', '\''].iter().find_map(|quote| value.strip_prefix(*quote)?.strip_suffix(*quote));
     let comment = || [" #", " ;"].iter().filter_map(|mark| value.find(mark)).min().unwrap_or(value.len());
     quoted.unwrap_or_else(|| if value.starts_with(['#', ';']) { "" } else { value[..comment()].trim_end() })
 }
 
-/// Returns the words of each command of a line as a shell reads them, with [`COMPUTED`] for what it would compute.
-fn commands(line: &str) -> Vec<Vec<String>> {
+/// Splits a shell line into commands and their words. Expansions and escapes become [`NOT_LITERAL`].
+fn split_shell_commands(line: &str) -> Vec<Vec<String>> {
     let mut commands = vec![Vec::new()];
     let mut word = None::<String>;
     let mut quote = None;
     let mut rest = line.chars().peekable();
     while let Some(c) = rest.next() {
-        let command = commands.last_mut().expect("there is one");
+        let command = commands.last_mut().expect("the list starts with one entry");
         match (quote, c) {
             (Some(open), _) if c == open => quote = None,
             (None, '\'' | '"') => {
@@ -241,11 +261,11 @@ fn commands(line: &str) -> Vec<Vec<String>> {
                 command.extend(word.take());
                 commands.push(Vec::new());
             }
-            (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => word.get_or_insert_default().push(COMPUTED),
+            (None, ';' | '&') | (None | Some('"'), '$' | '`' | '\\') => word.get_or_insert_default().push(NOT_LITERAL),
             _ => word.get_or_insert_default().push(c),
         }
     }
-    commands.last_mut().expect("there is one").extend(word);
+    commands.last_mut().expect("the list starts with one entry").extend(word);
     commands
 }
 
@@ -253,9 +273,9 @@ fn commands(line: &str) -> Vec<Vec<String>> {
 mod tests {
     use super::*;
 
-    /// Returns what a file gives: both keys and the token, or the refusal.
+    /// Returns the keys separated by spaces, or the error message.
     fn read(text: &str) -> String {
-        match of_file(text, None) {
+        match parse(text, None) {
             Ok(keys) => keys.join(" ").trim_end().to_owned(),
             Err(failure) => failure.fact,
         }
@@ -299,8 +319,8 @@ mod tests {
     }
 
     #[test]
-    fn takes_nothing_else_for_a_key_and_shows_no_value() {
-        for other in [
+    fn rejects_non_literal_keys_without_showing_them() {
+        for non_literal in [
             "$(pass show a)",
             "`pass show a`",
             "$OTHER",
@@ -311,11 +331,11 @@ mod tests {
             "<secret>",
         ] {
             let files = [
-                format!("AWS_ACCESS_KEY_ID=sesame\nexport AWS_SECRET_ACCESS_KEY={other}\n"),
-                format!("[default]\naws_access_key_id = sesame\naws_secret_access_key = {other}\n"),
+                format!("AWS_ACCESS_KEY_ID=sesame\nexport AWS_SECRET_ACCESS_KEY={non_literal}\n"),
+                format!("[default]\naws_access_key_id = sesame\naws_secret_access_key = {non_literal}\n"),
                 format!(
                     "AWS_ACCESS_KEY_ID: sesame\nAWS_SECRET_ACCESS_KEY: {}\n",
-                    serde_json::json!(other.trim_matches(['"', '\'']))
+                    serde_json::json!(non_literal.trim_matches(['"', '\'']))
                 ),
             ];
             for file in files {
@@ -353,14 +373,14 @@ mod tests {
     }
 
     #[test]
-    fn asks_which_of_several_accounts_is_meant() {
+    fn selects_one_of_several_profiles_by_name() {
         let listed = r#"{"alias": "a", "accessKey": "1", "secretKey": "2"}
             {"alias": "default", "accessKey": "3", "secretKey": "4"}"#;
         assert_eq!(read(listed), "3 4");
         let two =
             "[a]\naws_access_key_id=1\naws_secret_access_key=2\n[b]\naws_access_key_id=3\naws_secret_access_key=4\n";
         assert_eq!(read(two), "it has 2 accounts, and none is `default`: `a`, `b`");
-        assert_eq!(of_file(two, Some("b")).unwrap()[0], "3");
+        assert_eq!(parse(two, Some("b")).unwrap()[0], "3");
         assert_eq!(
             read("Access key ID,Secret access key\nsesame,b\nsesame,d\n"),
             "it has 2 accounts, and none is `default`: `line 2`, `line 3`"

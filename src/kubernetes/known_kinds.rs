@@ -1,14 +1,15 @@
-//! Where the kinds live that most repositories hold: what `discovery` would learn, without a request. Such a place is a
-//! guess until the server answers there; `read` asks the server itself where the answer can mean that the
-//! guess is wrong. Must never hold a kind of a definition that is not namespaced: nothing tells it from one that is.
+//! The scopes of common kinds, which save discovery requests.
+//!
+//! These entries are assumptions. After a 403 or 404 that a wrong entry could explain, callers run discovery.
+//! Do not add cluster-scoped custom resources: a response would not reveal that the installed CRD is namespaced.
 
 use kube::core::{ApiResource, GroupVersionKind};
 
-use super::discovery::Resource;
+use super::discovery::ServedResource;
 use crate::model::live::Scope;
 use crate::model::object::ObjectId;
 
-/// Kinds in namespaces, by API version.
+/// Pairs of an API version and its kinds, separated by spaces.
 const NAMESPACED: [(&str, &str); 14] = [
     ("v1", "ConfigMap Event LimitRange PersistentVolumeClaim Pod ResourceQuota Secret Service ServiceAccount"),
     ("apps/v1", "DaemonSet Deployment StatefulSet"),
@@ -25,21 +26,22 @@ const NAMESPACED: [(&str, &str); 14] = [
     ("external-secrets.io/v1beta1", "ExternalSecret SecretStore"),
     ("bitnami.com/v1alpha1", "SealedSecret"),
 ];
-/// Kinds of Kubernetes itself beside namespaces, by API version.
-const CLUSTER: [(&str, &str); 3] = [
+const CLUSTER_SCOPED: [(&str, &str); 3] = [
     ("v1", "Namespace PersistentVolume"),
     ("rbac.authorization.k8s.io/v1", "ClusterRole ClusterRoleBinding"),
     ("storage.k8s.io/v1", "StorageClass"),
 ];
 
-/// Returns how the kind of an object is served, where that is known without the server.
-pub(super) fn resource(id: &ObjectId) -> Option<Resource> {
+/// Returns the assumed resource for an object, or `None` if its kind is not listed.
+pub(super) fn resource(id: &ObjectId) -> Option<ServedResource> {
     let version = id.api_version();
-    let has = |table: &[(&str, &str)]| {
-        table.iter().any(|(known, kinds)| *known == version && kinds.split(' ').any(|kind| kind == id.kind))
+    let is_listed_in = |table: &[(&str, &str)]| {
+        table
+            .iter()
+            .any(|(listed_version, kinds)| *listed_version == version && kinds.split(' ').any(|kind| kind == id.kind))
     };
-    let is_namespaced = has(&NAMESPACED);
+    let is_namespaced = is_listed_in(&NAMESPACED);
     let plural = ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind)).plural;
     let scope = if is_namespaced { Scope::Namespaced } else { Scope::Cluster };
-    (is_namespaced || has(&CLUSTER)).then_some(Resource { plural, scope, is_guess: true })
+    (is_namespaced || is_listed_in(&CLUSTER_SCOPED)).then_some(ServedResource { plural, scope, is_assumed: true })
 }

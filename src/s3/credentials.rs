@@ -1,45 +1,46 @@
-//! The keys of a place: from a file as people keep them, or from a Secret as the operator reads it. Must never show a value:
-//! what is wrong is said by name and line.
+//! S3 credentials from the environment, a file, or a Kubernetes Secret. Errors never contain their values.
 
 use base64::Engine as _;
 use secrecy::{ExposeSecret as _, SecretString};
 use serde_json::Value;
 
-use super::accounts;
+use super::credentials_file;
 use crate::failure::Failure;
 
 /// The names of keys in the operator's Secrets and in the environment.
-const NAMES: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
+const VARIABLES: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
-/// The keys of a place.
 #[derive(Debug, Clone)]
+// RENAME: S3Credentials
 pub struct Keys {
-    /// The access key.
     pub access: SecretString,
-    /// The secret key.
     pub secret: SecretString,
     /// The session token.
     pub token: Option<SecretString>,
-    /// Where they come from, for people: `of file …`.
+    /// The origin as a phrase for messages, such as `of file …`.
+    // RENAME: origin
     pub from: String,
-    /// Whether they are those of whoever runs this, and perhaps meant for another storage.
+    /// Whether they come from the user's environment, and so may belong to another storage.
+    // RENAME: is_from_environment
     pub is_borrowed: bool,
 }
 
 impl Keys {
-    /// Returns keys by their names; `None` where the access key or the secret key is missing.
+    /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret key is missing.
+    // RENAME: from_variables
     pub fn named(mut value: impl FnMut(&str) -> Option<String>, from: impl Into<String>) -> Option<Self> {
-        let mut of = |name| value(name).filter(|text| !text.is_empty()).map(SecretString::from);
-        let [access, secret, token] = NAMES.map(&mut of);
+        let mut non_empty = |name| value(name).filter(|text| !text.is_empty()).map(SecretString::from);
+        let [access, secret, token] = VARIABLES.map(&mut non_empty);
         Some(Self { access: access?, secret: secret?, token, from: from.into(), is_borrowed: false })
     }
 
-    /// Reads a file of keys; `profile` names the account if it has several.
+    /// Parses a credentials file. `profile` selects the account if it has several.
     ///
     /// # Errors
-    /// Refuses a file that does not tell both keys.
+    /// Fails unless the file has both an access key and a secret key.
+    // RENAME: from_file
     pub fn of_file(text: &str, profile: Option<&str>, from: impl Into<String>) -> Result<Self, Failure> {
-        let [access, secret, token] = accounts::of_file(text, profile)?.map(SecretString::from);
+        let [access, secret, token] = credentials_file::parse(text, profile)?.map(SecretString::from);
         let token = Some(token).filter(|token| !token.expose_secret().is_empty());
         Ok(Self { access, secret, token, from: from.into(), is_borrowed: false })
     }
@@ -47,11 +48,12 @@ impl Keys {
     /// Reads the Secret that a storage's `credentialsSecret` names.
     ///
     /// # Errors
-    /// Says which key the Secret lacks, as the pod's event would.
+    /// Names the missing key, in the words of the event that Kubernetes would record for the backup pod.
+    // RENAME: from_secret
     pub fn of_secret(secret: &Value, from: impl Into<String>) -> Result<Self, String> {
         let from = from.into();
-        let value = |name: &str| decoded(secret["data"][name].as_str()?);
-        let missing = NAMES[..2].iter().find(|name| value(name).is_none());
+        let value = |name: &str| decode_base64(secret["data"][name].as_str()?);
+        let missing = VARIABLES[..2].iter().find(|name| value(name).is_none());
         match missing {
             Some(name) => Err(format!("couldn't find key {name} in {from}")),
             None => Ok(Self::named(value, format!("of {from}")).expect("the Secret has both keys")),
@@ -59,8 +61,8 @@ impl Keys {
     }
 }
 
-/// Returns the text that a Secret's `data` holds as Base64.
-pub(super) fn decoded(value: &str) -> Option<String> {
+/// Returns `None` unless `value` decodes to non-empty UTF-8.
+pub(super) fn decode_base64(value: &str) -> Option<String> {
     let bytes = base64::engine::general_purpose::STANDARD.decode(value).ok()?;
     String::from_utf8(bytes).ok().filter(|text| !text.is_empty())
 }
@@ -71,17 +73,16 @@ mod tests {
 
     use super::*;
 
-    /// Returns both keys as text.
-    fn shown(keys: &Keys) -> (&str, &str, Option<&str>) {
+    fn exposed(keys: &Keys) -> (&str, &str, Option<&str>) {
         (keys.access.expose_secret(), keys.secret.expose_secret(), keys.token.as_ref().map(SecretString::expose_secret))
     }
 
     #[test]
-    fn says_what_a_secret_lacks_and_never_a_value() {
+    fn names_the_key_that_a_secret_lacks() {
         let secret = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
-        assert_eq!(shown(&Keys::of_secret(&secret, "s").unwrap()), ("a", "b", None));
+        assert_eq!(exposed(&Keys::of_secret(&secret, "s").unwrap()), ("a", "b", None));
         let lacking = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "aws_secret_access_key": "Yg=="}});
-        let said = Keys::of_secret(&lacking, "Secret `pxc/keys`").unwrap_err();
-        assert_eq!(said, "couldn't find key AWS_SECRET_ACCESS_KEY in Secret `pxc/keys`");
+        let message = Keys::of_secret(&lacking, "Secret `pxc/keys`").unwrap_err();
+        assert_eq!(message, "couldn't find key AWS_SECRET_ACCESS_KEY in Secret `pxc/keys`");
     }
 }

@@ -1,0 +1,121 @@
+//! An optimization for `read`: fetches many objects of one kind with a single list request.
+//!
+//! A batch never shows that an object is absent. Anything that it misses, even because listing is forbidden, is then
+//! requested by name. Secrets are never batched, because that would download Secrets that were not requested.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use super::How;
+use super::listing::{self, ListPage, PAGE_SIZE};
+use super::read::ObjectToRead;
+use super::transport::{ApiRequest, Transport, run_concurrently};
+use crate::model::object::ObjectId;
+use crate::model::percent::segment;
+use crate::redact::Redactor;
+
+/// The number of wanted objects from which their namespace is listed.
+const MIN_NAMESPACE_BATCH: usize = 16;
+/// The number of remaining wanted objects from which all namespaces are listed at once.
+const MIN_CLUSTER_BATCH: usize = 48;
+/// Paging stops when it would download more than about this many items for each object still missing.
+const MAX_ITEMS_PER_WANTED_OBJECT: usize = 8;
+
+/// The objects that one list request should return.
+pub(super) struct ReadBatch<'a> {
+    /// The URL path of the collection.
+    path: String,
+    /// The objects, by namespace and name.
+    wanted: BTreeMap<(&'a str, &'a str), &'a ObjectToRead<'a>>,
+}
+
+impl ReadBatch<'_> {
+    pub(super) fn contains(&self, object: &ObjectToRead<'_>) -> bool {
+        let Some(namespace) = object.address.namespace.as_deref() else { return false };
+        let member = self.wanted.get(&(namespace, object.wanted.id.name.as_str()));
+        member.is_some_and(|member| member.wanted == object.wanted && member.address.path == object.address.path)
+    }
+}
+
+/// Groups objects into batches. Objects in groups that are too small are left out.
+pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
+    let mut by_namespace: BTreeMap<(&str, &str), ReadBatch<'a>> = BTreeMap::new();
+    for object in objects {
+        let ObjectToRead { wanted, address } = object;
+        if wanted.how != How::Whole || wanted.id.is_secret() {
+            continue;
+        }
+        let Some(namespace) = &address.namespace else { continue };
+        let entry = by_namespace.entry((&address.all_namespaces_path, namespace));
+        let batch =
+            entry.or_insert_with(|| ReadBatch { path: address.collection_path().to_owned(), wanted: BTreeMap::new() });
+        batch.wanted.insert((namespace, &wanted.id.name), object);
+    }
+    let mut batches: Vec<ReadBatch<'a>> = Vec::new();
+    let mut cluster_wide: BTreeMap<&str, ReadBatch<'a>> = BTreeMap::new();
+    for ((kind, _), batch) in by_namespace {
+        if batch.wanted.len() >= MIN_NAMESPACE_BATCH {
+            batches.push(batch);
+        } else {
+            let combined = cluster_wide
+                .entry(kind)
+                .or_insert_with(|| ReadBatch { path: kind.to_owned(), wanted: BTreeMap::new() });
+            combined.wanted.extend(batch.wanted);
+        }
+    }
+    batches.extend(cluster_wide.into_values().filter(|batch| batch.wanted.len() >= MIN_CLUSTER_BATCH));
+    batches
+}
+
+/// Returns the wanted objects that the batches found.
+pub(super) async fn read_all(transport: &Transport, batches: &[ReadBatch<'_>]) -> BTreeMap<ObjectId, Value> {
+    let reads = batches.iter().map(|batch| read_batch(transport, batch));
+    run_concurrently(reads).await.into_iter().flatten().collect()
+}
+
+async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(ObjectId, Value)> {
+    let mut found = Vec::new();
+    let mut continue_token = String::new();
+    while let Some(page) = fetch_page(transport, batch, &continue_token).await {
+        found.extend(page.items.into_iter().filter_map(|item| match_item(item, batch)));
+        let missing = batch.wanted.len().saturating_sub(found.len());
+        if page.continue_token.is_empty()
+            || missing == 0
+            || page.remaining > PAGE_SIZE + missing * MAX_ITEMS_PER_WANTED_OBJECT
+        {
+            break;
+        }
+        continue_token = page.continue_token;
+    }
+    found
+}
+
+/// Returns `None` after any error. There are no retries, because reading by name is the fallback.
+async fn fetch_page(transport: &Transport, batch: &ReadBatch<'_>, continue_token: &str) -> Option<ListPage> {
+    let ObjectToRead { wanted, address } = batch.wanted.values().next()?;
+    let continuation =
+        if continue_token.is_empty() { String::new() } else { format!("&continue={}", segment(continue_token)) };
+    let request = ApiRequest {
+        allows_retry: false,
+        ..ApiRequest::get(format!("{}?limit={PAGE_SIZE}{continuation}", batch.path))
+    };
+    let response = transport.execute(&request, &address.label("list", &wanted.id, Redactor::default())).await;
+    listing::parse_page(response, &wanted.id.kind, &wanted.id.api_version()).ok()
+}
+
+/// Returns a list item with its id if it is one of the wanted objects.
+fn match_item(mut item: Value, batch: &ReadBatch<'_>) -> Option<(ObjectId, Value)> {
+    let text = |name: &str| item["metadata"][name].as_str().unwrap_or_default();
+    let ObjectToRead { wanted, address } = *batch.wanted.get(&(text("namespace"), text("name")))?;
+    let id = wanted.id.clone();
+    let address = address.clone();
+
+    let fields = item.as_object_mut()?;
+    // Items of built-in kinds omit these fields.
+    fields.entry("apiVersion").or_insert_with(|| id.api_version().into());
+    fields.entry("kind").or_insert_with(|| id.kind.as_str().into());
+
+    let object = address.validate_object(item, &id, How::Whole).ok()?;
+    Some((id, object))
+}

@@ -1,0 +1,160 @@
+//! Classifies an HTTP response from the API server as a JSON value, a 404, or an error.
+//!
+//! A proxy can also return 404, so only a Kubernetes `Status` body shows that an object is absent.
+//! Server messages about Secrets are never quoted, because they can contain the Secret's values.
+
+use kube::core::Status;
+use kube::core::response::{StatusCause, StatusDetails};
+use serde_json::Value;
+
+use super::forbidden;
+use super::transport::RawResponse;
+use crate::model::live::{Reason, Trouble};
+use crate::redact::Redactor;
+
+const MAX_MESSAGE_CHARS: usize = 600;
+
+/// Describes a request for use in error messages.
+#[derive(Debug, Clone)]
+pub(super) struct RequestLabel {
+    /// The RBAC verb.
+    pub(super) verb: &'static str,
+    /// `perconaxtradbclusters.pxc.percona.com`, or a path.
+    pub(super) resource: String,
+    pub(super) namespace: Option<String>,
+    /// Whether errors may include the server's message. False for Secrets.
+    pub(super) may_quote_server: bool,
+    /// Applied to all text that is taken from the response.
+    pub(super) redactor: Redactor,
+}
+
+impl RequestLabel {
+    pub(super) fn new(verb: &'static str, resource: String, namespace: Option<String>) -> Self {
+        Self { verb, resource, namespace, may_quote_server: true, redactor: Redactor::default() }
+    }
+
+    /// Describes a GET of a non-resource path, such as `/apis`.
+    pub(super) fn path(path: &str) -> Self {
+        Self::new("get", path.to_owned(), None)
+    }
+}
+
+#[derive(Debug)]
+pub(super) enum ApiResponse {
+    /// 200 or 201 with JSON.
+    Value(Value),
+    /// A 404 with a `Status` body that names the missing object.
+    NotFound(Box<StatusDetails>),
+    /// A 404 without such details. Either the kind is not served, or the response is not from an API server.
+    Bare404,
+    Error(Trouble),
+}
+
+impl ApiResponse {
+    /// Returns the JSON value, and treats a 404 as an error.
+    pub(super) fn into_value(self, not_found_message: &str) -> Result<Value, Trouble> {
+        match self {
+            Self::Value(value) => Ok(value),
+            Self::Error(error) => Err(error),
+            Self::NotFound(_) | Self::Bare404 => Err(Trouble::new(Reason::CannotTell, not_found_message)),
+        }
+    }
+}
+
+pub(super) fn not_an_api_server() -> Trouble {
+    Trouble::new(Reason::CannotTell, "got 404: the configured server does not look like a Kubernetes API server")
+        .hint("`server` and `proxy-url` of the cluster in the kubeconfig")
+}
+
+pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiResponse {
+    let is_json = response.media_type == "application/json";
+    let value: Option<Value> = if is_json { serde_json::from_slice(&response.body).ok() } else { None };
+    let status = value.as_ref().and_then(parse_status);
+    match (response.code, value, status) {
+        (200 | 201, Some(value), None) => ApiResponse::Value(value),
+        (404, _, Some(Status { details: Some(details), reason, .. })) if reason == "NotFound" => {
+            ApiResponse::NotFound(Box::new(details))
+        }
+        (404, ..) => ApiResponse::Bare404,
+        (_, _, status) => ApiResponse::Error(to_error(response, status.as_ref(), label)),
+    }
+}
+
+/// Returns the server's message as `: MESSAGE` for appending to an error, or nothing if it must not be quoted.
+pub(super) fn message_suffix(status: &Status, label: &RequestLabel) -> String {
+    let line = label.redactor.line(&status.message, MAX_MESSAGE_CHARS);
+    if label.may_quote_server && !line.is_empty() { format!(": {line}") } else { String::new() }
+}
+
+pub(super) fn parse_status(value: &Value) -> Option<Status> {
+    if value["kind"] != "Status" || value["apiVersion"] != "v1" {
+        return None;
+    }
+    serde_json::from_value(value.clone()).ok()
+}
+
+fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> Trouble {
+    let server_message = status.map(|status| message_suffix(status, label)).unwrap_or_default();
+    match (response.code, status) {
+        (401, _) => Trouble::new(Reason::Unauthorized, "the token or certificate is missing, wrong or expired")
+            .hint("log in again, then: kubectl auth whoami"),
+        (403, Some(status)) => forbidden::explain(status, &server_message, label),
+        (409, Some(status)) => conflict(status, &server_message, label),
+        (400 | 422, Some(status)) => rejected(status, &server_message, label),
+        // Server-side apply reports a schema violation as an internal error.
+        (500, Some(status)) if status.message.starts_with("failed to create typed patch object") => {
+            rejected(status, &server_message, label)
+        }
+        (429, _) => {
+            let wait =
+                response.retry_after.map(|wait| format!(" and asks for {} s", wait.as_secs())).unwrap_or_default();
+            Trouble::new(Reason::CannotTell, format!("the API server is throttling requests (429){wait}"))
+        }
+        (200 | 201, Some(_)) => Trouble::new(Reason::CannotTell, "the answer is a status, not an object"),
+        (code, Some(_)) => Trouble::new(Reason::CannotTell, format!("the API server failed ({code}){server_message}")),
+        (code, None) => unexpected_response(code, &response.media_type),
+    }
+}
+
+/// Describes a response that is neither an object nor a `Status`.
+fn unexpected_response(code: u16, media_type: &str) -> Trouble {
+    let message = match (code, media_type) {
+        (300..=399, _) => format!("the answer is a redirect ({code}), so it is not from an API server"),
+        (200 | 201, "application/json") => "the answer is not a complete JSON object".to_owned(),
+        (_, "") => format!("the answer ({code}) has no media type, so it is not from an API server"),
+        _ => format!("the answer ({code}) is `{media_type}`, so it is not from an API server"),
+    };
+    Trouble::new(Reason::CannotTell, message).hint("`server` and `proxy-url` of the cluster in the kubeconfig")
+}
+
+fn causes(status: &Status) -> impl Iterator<Item = &StatusCause> {
+    status.details.iter().flat_map(|details| &details.causes)
+}
+
+/// Describes a 409, naming the field managers that own the conflicting fields.
+fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Trouble {
+    let describe_owner = |cause: &StatusCause| {
+        let manager = cause.message.strip_prefix("conflict with ").unwrap_or(&cause.message).replace('"', "`");
+        format!(
+            "{} owns `{}`",
+            label.redactor.line(&manager, MAX_MESSAGE_CHARS),
+            label.redactor.line(&cause.field, MAX_MESSAGE_CHARS)
+        )
+    };
+    let owners: Vec<String> =
+        causes(status).filter(|cause| cause.reason == "FieldManagerConflict").map(describe_owner).collect();
+    let message = match owners.as_slice() {
+        [] => format!("the object changed in the meantime, or already exists{server_message}"),
+        owners => format!("other field managers own what would change: {}", owners.join(", ")),
+    };
+    Trouble::new(Reason::Conflict, message)
+}
+
+/// Describes a failed validation. The hint lists the invalid fields.
+fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> Trouble {
+    let rejected_by = if status.message.contains("admission webhook") { "a webhook" } else { "the API server" };
+    let error = Trouble::new(Reason::Rejected, format!("{rejected_by} rejects the object{server_message}"));
+    let fields = causes(status).map(|cause| label.redactor.line(&cause.field, MAX_MESSAGE_CHARS));
+    let fields: Vec<String> = fields.filter(|field| !field.is_empty() && field != "<nil>").collect();
+    if fields.is_empty() { error } else { error.hint(format!("`{}` in Git", fields.join("`, `"))) }
+}

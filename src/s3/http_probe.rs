@@ -1,0 +1,210 @@
+//! The HTTP part of a storage probe.
+//!
+//! The health checks, `HeadBucket`, a listing and the certificate check run concurrently. The optional write test
+//! follows, but only if the server responded.
+
+use std::time::Instant;
+
+use futures_util::future::{OptionFuture, join, join_all};
+use jiff::Timestamp;
+use reqwest::Client;
+
+use super::certificate::{self, CertificateInfo};
+use super::request::RequestSigner;
+use super::response::{Exchange, RequestKind, copy_list_error_to_head};
+use super::send::{build_client, send};
+use super::{Ask, Keys, Place, ProbeRecorder, Trust, multipart, write_test};
+use crate::failure::Failure;
+use crate::model::probe::ProbeFinding;
+
+/// The clock difference up to which S3 accepts a signature.
+const MAX_CLOCK_SKEW_SECONDS: i64 = 15 * 60;
+
+/// Sends the requests of a probe and records their results.
+pub(super) async fn run(
+    request: &Ask,
+    deadline: Instant,
+    now: Timestamp,
+    recorder: &mut ProbeRecorder,
+) -> Result<(), Failure> {
+    let location = &request.place;
+    let client = build_client(location)?;
+    let signer = RequestSigner::new(location, signing_keys(request), now)?;
+
+    let insecure_client = if location.is_encrypted() { certificate::insecure_client() } else { None };
+    let fetch_certificate: OptionFuture<_> =
+        insecure_client.as_ref().map(|client| certificate::fetch(client, &signer.base, deadline)).into();
+    let (mut exchanges, certificate) = join(send_reads(&client, &signer, deadline), fetch_certificate).await;
+    record_certificate(location, certificate.flatten().as_ref(), now, recorder);
+    record_reads(location, &exchanges, recorder);
+
+    if let Some(name) = &request.marker
+        && signing_keys(request).is_some()
+        && is_safe_to_write(&exchanges)
+    {
+        exchanges.extend(write_test::run(&client, location, &signer, name, deadline, recorder).await);
+
+        if request.as_target && exchanges.iter().all(Exchange::is_ok) {
+            let key = signer.key(&format!("{name}-parts"));
+            for exchange in multipart::run(&client, &signer, &key, deadline).await {
+                recorder.add_exchange(&exchange, location);
+                exchanges.push(exchange);
+            }
+        }
+    }
+
+    if let Some(region) = exchanges.iter().find_map(|exchange| exchange.response.as_ref().ok()?.region.clone()) {
+        recorder.log.region = Some(region);
+    }
+    record_conclusion(request, &exchanges, now, recorder);
+    Ok(())
+}
+
+/// Sends the read-only requests concurrently, then interprets each response in the light of the others.
+async fn send_reads(client: &Client, signer: &RequestSigner, deadline: Instant) -> Vec<Exchange> {
+    let reads = signer.read_only_requests().into_iter().map(|request| send(client, request, deadline));
+    let mut exchanges = join_all(reads).await;
+
+    let looks_like_s3: Vec<bool> =
+        exchanges.iter().filter_map(|exchange| exchange.response.as_ref().ok()?.is_s3).collect();
+    for exchange in &mut exchanges {
+        exchange.is_not_s3 = is_not_s3(&looks_like_s3);
+    }
+
+    copy_list_error_to_head(&mut exchanges);
+    exchanges
+}
+
+/// Returns whether at least one response was conclusive and none of them looked like S3.
+fn is_not_s3(looks_like_s3: &[bool]) -> bool {
+    !looks_like_s3.is_empty() && !looks_like_s3.contains(&true)
+}
+
+fn is_safe_to_write(reads: &[Exchange]) -> bool {
+    let has_response = reads.iter().any(|read| read.response.is_ok());
+    // SeaweedFS would create a missing bucket on the first write.
+    has_response && !reads.iter().any(|read| read.is_not_s3 || read.is_not_found())
+}
+
+/// Returns the credentials, unless the server cannot be authenticated because its CA bundle was not read.
+fn signing_keys(request: &Ask) -> Option<&Keys> {
+    if request.place.is_encrypted() && matches!(request.place.trust, Trust::Unread { .. }) {
+        return None;
+    }
+    request.keys.as_ref().ok()
+}
+
+/// Records the certificate. Without the CA bundle the TLS client checks nothing, so name and dates are checked here.
+fn record_certificate(
+    location: &Place,
+    certificate: Option<&CertificateInfo>,
+    now: Timestamp,
+    recorder: &mut ProbeRecorder,
+) {
+    let Some(certificate) = certificate else { return };
+    recorder.log.finding(ProbeFinding::Context, &certificate.describe());
+    if matches!(location.trust, Trust::Unread { .. }) {
+        let (host, _) = location.endpoint.authority().rsplit_once(':').unwrap_or_default();
+        for problem in certificate.problems(host, now) {
+            recorder.log.line(format!("tls: {}: {problem}", location.endpoint.url()));
+        }
+    }
+    recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
+}
+
+/// Records the read-only requests. If all of them failed with the same transport error, it is logged once.
+fn record_reads(location: &Place, exchanges: &[Exchange], recorder: &mut ProbeRecorder) {
+    let first = &exchanges[0];
+    let has_unanswered = exchanges.iter().any(|exchange| exchange.response.is_err());
+    let has_same_error = |other: &Exchange| other.response.as_ref().err() == first.response.as_ref().err();
+
+    if has_unanswered && exchanges.iter().all(has_same_error) {
+        recorder.log.add_result(&first.to_result(location));
+        recorder.add_summary("no answer");
+    } else {
+        for exchange in exchanges {
+            recorder.log.add_result(&exchange.to_result(location));
+        }
+        if first.is_not_s3 {
+            recorder.log.finding(ProbeFinding::NotS3, location.endpoint.url());
+            recorder.add_summary("what answers is no server of S3");
+        } else {
+            recorder.log.finding(ProbeFinding::Answers, "");
+        }
+        let status = |kind| exchanges.iter().find(|exchange| exchange.kind == kind).and_then(Exchange::status);
+        recorder.add_summary(match (status(RequestKind::Liveness), status(RequestKind::ClusterHealth)) {
+            (Some(200), Some(200)) => "MinIO ok".to_owned(),
+            (_, Some(status @ 500..)) | (Some(status @ 500..), _) => format!("MinIO {status}"),
+            _ => "no MinIO, or it does not say".to_owned(),
+        });
+        if exchanges.iter().any(Exchange::is_server_error) {
+            recorder.log.finding(ProbeFinding::ServerErrors, "");
+        }
+    }
+    if has_unanswered {
+        recorder.log.finding(ProbeFinding::Unanswered, "");
+    }
+    let answered = exchanges.iter().filter(|exchange| exchange.response.is_ok());
+    for summary in answered.filter_map(Exchange::summary) {
+        recorder.add_summary(summary);
+    }
+}
+
+/// Records the clock skew from the `Date` header. It only counts as a problem if no signature was accepted.
+fn record_clock_skew(location: &Place, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
+    let Some(ahead) = exchanges.iter().find_map(|exchange| exchange.clock_offset(now)) else { return };
+    let is_skewed = ahead.abs() > MAX_CLOCK_SKEW_SECONDS;
+    let is_accepted = exchanges.iter().any(Exchange::is_signature_accepted);
+    let direction = if ahead > 0 { "ahead of" } else { "behind" };
+    let skew = format!("the server's clock is {} s {direction} this machine's", ahead.abs());
+    let remark = if is_skewed && is_accepted { ", signatures taken all the same" } else { "" };
+    recorder.add_summary(format!("clock {ahead:+} s{remark}"));
+    if is_skewed && is_accepted {
+        recorder.log.finding(ProbeFinding::Note, &format!("{skew}, and it takes signatures of this time all the same"));
+    } else if is_skewed {
+        let url = location.endpoint.url();
+        recorder.log.finding(ProbeFinding::ClockDiffers, &format!("{url}: by its Date header {skew}"));
+    }
+}
+
+/// Records the overall result, the credentials that were used, and the latency.
+fn record_conclusion(request: &Ask, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
+    record_clock_skew(&request.place, exchanges, now, recorder);
+    match (signing_keys(request), &request.keys) {
+        (Some(keys), _) => {
+            match request.marker {
+                _ if !exchanges.iter().all(Exchange::is_ok) => {}
+                Some(_) => recorder.log.finding(ProbeFinding::WritesWork, ""),
+                None => recorder.log.finding(ProbeFinding::ReadsWork, "; no write was tried"),
+            }
+            recorder.add_summary(format!("keys {}", keys.from));
+            if request.marker.is_none() {
+                recorder.add_summary("no write tried");
+            }
+        }
+        (None, Ok(_)) => {
+            recorder.log.finding(ProbeFinding::Context, "the server is not known, so no key was sent to it");
+            recorder.add_summary("no right tried");
+        }
+        (None, Err(reason)) => {
+            recorder.log.finding(ProbeFinding::Context, &format!("{reason}, so no right was tried"));
+            recorder.add_summary(format!("{reason}, no right tried"));
+        }
+    }
+    if let Some(fastest) =
+        exchanges.iter().filter(|exchange| exchange.response.is_ok()).map(|exchange| exchange.duration).min()
+    {
+        recorder.add_summary(format!("answers in {} ms", fastest.as_millis()));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn one_s3_response_outweighs_web_pages() {
+        assert!(is_not_s3(&[false, false]));
+        assert!(!is_not_s3(&[false, true]) && !is_not_s3(&[]));
+    }
+}

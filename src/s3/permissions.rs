@@ -1,0 +1,142 @@
+//! Tests whether a key has the permissions that backups need, and whether it has more.
+//!
+//! Every operation is really sent, so a permission is only reported as missing after the server denied it.
+//! The test objects are small and are deleted immediately.
+
+use std::time::{Duration, Instant};
+
+use futures_util::StreamExt as _;
+use futures_util::stream::iter;
+use jiff::Timestamp;
+use reqwest::Client;
+
+use super::request::RequestSigner;
+use super::response::{Exchange, RequestKind};
+use super::send::{build_client, send};
+use super::{Keys, Place, block_on};
+use crate::failure::Failure;
+
+const MAX_CONCURRENT_LOCATIONS: usize = 8;
+const BODY: &[u8] = b"Written by `leeward key`, which removes it at once; it may be deleted at any time.\n";
+
+/// The result of trying one S3 operation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: OperationTest
+pub struct Call {
+    pub operation: &'static str,
+    /// `Ok(Ok(()))` if it was allowed, `Ok(Err(code))` if it was denied, and `Err(reason)` if the test was inconclusive.
+    // RENAME: result
+    pub answer: Result<Result<(), String>, String>,
+}
+
+impl Call {
+    /// Returns the S3 error code if the operation was denied.
+    // RENAME: denial_code
+    pub fn code(&self) -> Option<&str> {
+        self.answer.as_ref().ok()?.as_ref().err().map(String::as_str)
+    }
+}
+
+/// The permissions of a key at one location.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: PermissionReport
+pub struct Proof {
+    // RENAME: operations
+    pub calls: Vec<Call>,
+    /// Whether the key can also list objects outside the location. `None` if the test was inconclusive.
+    // RENAME: has_wider_access
+    pub is_wider: Option<bool>,
+    /// The key of a test object that may not have been deleted.
+    // RENAME: leftover_key
+    pub left: Option<String>,
+}
+
+/// Tests `keys` at every location, using a test object called `name`.
+///
+/// # Errors
+/// Fails if a location or the credentials cannot be used to build a request.
+// RENAME: test_permissions
+pub fn prove(
+    locations: &[Place],
+    keys: &Keys,
+    name: &str,
+    (timeout, now): (Duration, Timestamp),
+) -> Result<Vec<Proof>, Failure> {
+    let deadline = Instant::now() + timeout;
+    let covers_whole_bucket =
+        |location: &Place| locations.iter().any(|other| other.bucket == location.bucket && other.prefix.is_empty());
+    let tests = locations.iter().map(|location| async move {
+        // To test access outside a whole bucket, list another, nonexistent bucket.
+        let outside = if covers_whole_bucket(location) {
+            Place { bucket: name.to_owned(), ..location.clone() }
+        } else {
+            location.clone()
+        };
+        let outside = Place { prefix: String::new(), ..outside };
+        let client = build_client(location)?;
+        let signer = RequestSigner::new(location, Some(keys), now)?;
+        let mut report = test_location(&client, &signer, name, deadline).await;
+        let exchange =
+            send(&client, RequestSigner::new(&outside, Some(keys), now)?.list_without_prefix(), deadline).await;
+        // The server only reveals that a bucket is missing to a key that may list it.
+        report.is_wider = match exchange.status() {
+            Some(403) => Some(false),
+            Some(200 | 404) => Some(true),
+            _ => None,
+        };
+        Ok(report)
+    });
+    block_on(iter(tests).buffered(MAX_CONCURRENT_LOCATIONS).collect::<Vec<_>>())?.into_iter().collect()
+}
+
+async fn test_location(client: &Client, signer: &RequestSigner, name: &str, deadline: Instant) -> Proof {
+    let key = signer.key(name);
+    let mut report = Proof { calls: Vec::new(), is_wider: None, left: None };
+    // The listings come first, because a HEAD response has no body that explains an error.
+    for request in [signer.list_v1(), signer.list(&signer.key(""), None), signer.head_bucket()] {
+        let exchange = send(client, request, deadline).await;
+        report.add(&exchange);
+        // SeaweedFS would create a missing bucket on the first write.
+        if exchange.response.is_err() || exchange.is_not_found() {
+            return report;
+        }
+    }
+    let put = send(client, signer.put(&key, BODY.to_vec()), deadline).await;
+    report.add(&put);
+    report.add(&send(client, signer.get(&key), deadline).await);
+
+    let removal = send(client, signer.delete(&key, None), deadline).await;
+    if !put.is_refusal() && !removal.is_ok() {
+        report.left = Some(key.clone());
+    }
+    report.add(&removal);
+
+    let created = send(client, signer.create_upload(&key), deadline).await;
+    report.add(&created);
+    if let Some(upload_id) = created.response.ok().and_then(|response| response.upload_id) {
+        report.add(&send(client, signer.upload_part(&key, &upload_id, BODY.to_vec()), deadline).await);
+        let removal = send(client, signer.abort_upload(&key, &upload_id), deadline).await;
+        if !removal.is_ok() {
+            report.left = Some(key);
+        }
+        report.add(&removal);
+    }
+    report
+}
+
+impl Proof {
+    fn add(&mut self, exchange: &Exchange) {
+        // After a denied write, a 404 still shows that reading is allowed.
+        let is_ok = exchange.is_ok() || exchange.kind == RequestKind::Get && exchange.status() == Some(404);
+        let response = match &exchange.response {
+            _ if is_ok => Ok(Ok(())),
+            Ok(response) => {
+                let code = response.code.clone().unwrap_or_else(|| response.status.to_string());
+                // A server error says nothing about the key's permissions.
+                if exchange.is_refusal() { Ok(Err(code)) } else { Err(code) }
+            }
+            Err(reason) => Err(reason.clone()),
+        };
+        self.calls.push(Call { operation: exchange.kind.operation(), answer: response });
+    }
+}
