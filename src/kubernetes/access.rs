@@ -192,7 +192,7 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
 
 /// Builds the client. This runs the credential plugin, if there is one, until the deadline.
 fn build_client(config: Config, plugin: Option<&str>, access: &Access, runtime: &Runtime) -> anyhow::Result<Client> {
-    let _call = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
+    let _span = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
     let (sender, receiver) = mpsc::channel();
     let handle = runtime.handle().clone();
     // `kube` waits for the plugin without a timeout, so it runs on a thread that can be abandoned.

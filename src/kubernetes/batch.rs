@@ -109,7 +109,6 @@ fn match_item(mut item: Value, batch: &ReadBatch<'_>) -> Option<(ObjectId, Value
     let text = |name: &str| item["metadata"][name].as_str().unwrap_or_default();
     let ObjectToRead { wanted, address } = *batch.wanted.get(&(text("namespace"), text("name")))?;
     let id = wanted.id.clone();
-    let address = address.clone();
 
     let fields = item.as_object_mut()?;
     // Items of built-in kinds omit these fields.

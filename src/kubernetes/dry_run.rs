@@ -95,10 +95,7 @@ fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
 
 pub(super) fn missing_namespace(namespace: &str) -> Trouble {
     let error = Trouble::new(Reason::Rejected, format!("namespace `{namespace}` does not exist"));
-    match kubectl_command("create", "namespace", namespace, None) {
-        Some(command) => error.hint(command),
-        None => error,
-    }
+    error.optional_hint(kubectl_command("create", "namespace", namespace, None))
 }
 
 #[cfg(test)]

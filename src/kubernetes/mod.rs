@@ -215,7 +215,7 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         // A normal drop would wait for a DNS lookup or a credential plugin that hangs.
-        if let Some(runtime) = self.runtime.run() {
+        if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
     }

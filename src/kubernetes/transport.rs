@@ -1,7 +1,7 @@
 //! Sends requests to the API server, with time limits, retries, a response size limit and bounded concurrency.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time_limit::{Duration, Instant};
+use std::time::{Duration, Instant};
 
 use futures_util::{StreamExt as _, stream};
 use http::Request;
@@ -10,7 +10,7 @@ use kube::Client;
 use kube::client::Body;
 use serde_json::Value;
 use tokio::sync::Semaphore;
-use tokio::time_limit::{sleep, timeout, timeout_at};
+use tokio::time::{sleep, timeout, timeout_at};
 
 use super::access::Access;
 use super::response::{self, ApiResponse, RequestLabel};
@@ -133,9 +133,8 @@ impl Transport {
         if now >= self.deadline {
             return Err(self.timeout_error());
         }
-        let request_deadline = now
-            .checked_add(self.request_timeout)
-            .map_or(self.deadline, |request_deadline| request_deadline.min(self.deadline));
+        let request_deadline =
+            now.checked_add(self.request_timeout).map_or(self.deadline, |end| end.min(self.deadline));
         let mut retries = 0;
         loop {
             self.sent.fetch_add(1, Ordering::Relaxed);
@@ -160,7 +159,7 @@ impl Transport {
         media_type: Option<&str>,
         on_chunk: &mut ChunkHandler<'_>,
     ) -> Result<RawResponse, SendError> {
-        let _call = self.span(request);
+        let _span = self.span(request);
         let (head, mut body) = self.open(request).await?;
         if head.code != 200 || media_type != Some(head.media_type.as_str()) {
             let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await.map_err(|error| {

@@ -66,7 +66,7 @@ pub(super) async fn wait_for_change(client: &Cluster, objects: &[Watched], max_w
 
 /// Completes when the object is newer than `version`. Never completes if the watch fails or ends.
 async fn wait_for_event(transport: &Transport, request: ApiRequest, version: &str) {
-    let _call = transport.span(&request);
+    let _span = transport.span(&request);
     if let Ok((head, mut body)) = transport.open(&request).await
         && head.code == 200
     {

@@ -32,7 +32,7 @@ pub(super) struct CertificateInfo {
 
 /// Returns the server's certificate, or `None` if it cannot be read before the deadline.
 pub(super) async fn fetch(client: &Client, url: &Url, deadline: Instant) -> Option<CertificateInfo> {
-    let _call = tracing::info_span!("storage HEAD", url = %without_query(url));
+    let _span = tracing::info_span!("storage HEAD", url = %without_query(url));
     let request = client.request(Method::HEAD, url.clone()).send();
     let response = tokio::time::timeout(time_left(deadline), request).await.ok()?.ok()?;
     CertificateInfo::from_der(response.extensions().get::<TlsInfo>()?.peer_certificate()?)

@@ -21,7 +21,7 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Records the results of both steps and returns whether the endpoint accepts connections.
 pub(super) async fn check(endpoint: &Endpoint, deadline: Instant, recorder: &mut ProbeRecorder) -> bool {
     let url = endpoint.url();
-    let _call = tracing::info_span!("connect to", %url);
+    let _span = tracing::info_span!("connect to", %url);
     let lookup = timeout(time_left(deadline), lookup_host(endpoint.authority())).await;
     let reason = match lookup.map(|lookup| lookup.map(Iterator::collect::<Vec<_>>)) {
         Ok(Ok(addresses)) if !addresses.is_empty() => {

@@ -63,7 +63,7 @@ pub(super) async fn send_and_read(
     max_bytes: usize,
 ) -> (Exchange, Vec<u8>) {
     let S3Request { kind, method, url, headers, body, redactor } = request;
-    let _call = tracing::info_span!("storage", %method, url = %without_query(&url));
+    let _span = tracing::info_span!("storage", %method, url = %without_query(&url));
     let started = Instant::now();
     let round_trip = async {
         let mut response = client.request(method, url).headers(headers).body(body).send().await?;

@@ -196,7 +196,7 @@ impl ProposalSearch<'_> {
             (Landing::Stands { commit, merge }, _) => match find_missing_include(base_tree, overlay)? {
                 Some(kustomization) => {
                     let repair = self.query.repository.apply_to(repair_command(incident));
-                    MergedState::Inactive { kustomization, again: repair.to_string() }
+                    MergedState::Inactive { kustomization, repair: repair.into() }
                 }
                 None => {
                     MergedState::Stands { commit: commit.as_ref().map(short_id), merge: merge.as_ref().map(short_id) }

@@ -1,4 +1,4 @@
-//! Second: whether the controller applied a revision that has the change. One file a controller says how that is told.
+//! The `applied` check: has Flux or Argo CD applied a revision that contains the change?
 
 use std::collections::BTreeMap;
 
@@ -9,69 +9,73 @@ use super::flux::Flux;
 use super::revision::Carries;
 use super::verdict::{Check, CheckName};
 use crate::model::live::Trouble;
-use crate::model::shell::kubectl;
+use crate::model::object::{Object, ObjectId};
+use crate::model::shell::kubectl_command;
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
-/// What applies the root, as far as it was read.
+/// The state of the Flux or Argo CD object that deploys the cluster. The strings are its display name.
 #[derive(Debug, Clone, Copy)]
+// RENAME: ControllerState
 pub enum Applier<'a> {
     Flux(Flux<'a>),
-    /// Argo CD.
     Argo(Argo<'a>),
-    /// Its object is not on this cluster: its name.
+    /// Git declares the object, but it does not exist on this API server.
     Absent(&'a str),
-    /// Its object on this cluster is not the one that Git means: its name. It applies another folder, or to another cluster.
-    Elsewhere(&'a str),
-    /// Its object was not read: its name, and why.
+    /// The object exists, but deploys another folder, or to another cluster, than Git declares.
+    // RENAME: Mismatched
+    Elsewhere {
+        name: &'a str,
+        manifest: &'a serde_json::Value,
+    },
     Unread(&'a str, &'a Trouble),
-    /// Neither Git nor the live cluster names one.
+    /// Neither Git nor the live cluster names a controller.
+    // RENAME: Unknown
     Nobody,
 }
 
 impl Applier<'_> {
-    /// Returns the commits that it names, for Git to say what they carry.
+    /// Returns the commits in the controller's status. The caller looks up in Git which of them contain the change.
     pub fn commits(&self) -> Vec<String> {
         match self {
             Self::Flux(flux) => flux.commits(),
             Self::Argo(argo) => argo.commits(),
-            Self::Absent(_) | Self::Elsewhere(_) | Self::Unread(..) | Self::Nobody => Vec::new(),
+            Self::Absent(_) | Self::Elsewhere { .. } | Self::Unread(..) | Self::Nobody => Vec::new(),
         }
     }
 
-    /// Returns when it last applied anything, as far as it says.
+    /// Returns when the controller last applied any revision.
     pub fn applied_at(&self) -> Option<Timestamp> {
         match self {
             Self::Flux(flux) => flux.applied_at(),
             Self::Argo(argo) => argo.applied_at(),
-            Self::Absent(_) | Self::Elsewhere(_) | Self::Unread(..) | Self::Nobody => None,
+            Self::Absent(_) | Self::Elsewhere { .. } | Self::Unread(..) | Self::Nobody => None,
         }
     }
 }
 
-/// Returns whether a revision with the change is applied; `carries` is what Git says of the commits that are named.
-pub fn applied(applier: &Applier<'_>, carries: &BTreeMap<String, Carries>) -> Check {
-    let of = |id: &str| carries.get(id).copied().unwrap_or(Carries::Unknown);
-    match applier {
-        Applier::Flux(flux) => flux.check(&of),
-        Applier::Argo(argo) => argo.check(&of),
+/// Runs the check. `commits` says for each of the controller's commits whether it contains the change.
+// RENAME: check_applied
+pub fn applied(controller: &Applier<'_>, commits: &BTreeMap<String, Carries>) -> Check {
+    let has_change = |id: &str| commits.get(id).copied().unwrap_or(Carries::Unknown);
+    match controller {
+        Applier::Flux(flux) => flux.check(&has_change),
+        Applier::Argo(argo) => argo.check(&has_change),
         Applier::Absent(name) => {
-            let fact = format!("`{name}`, which applies this root according to Git, is not on this cluster");
-            Check::failed(CheckName::Applied, fact).hint("--context NAME")
+            let message = format!("`{name}`, which applies this root according to Git, is not on this cluster");
+            Check::failed(CheckName::Applied, message).hint(Hint::flag("--context", placeholder("NAME")))
         }
-        Applier::Elsewhere(name) => {
-            let fact = format!("`{name}` on this cluster applies another folder, or to another cluster, than Git says");
-            described(name).into_iter().fold(Check::failed(CheckName::Applied, fact), Check::hint)
+        Applier::Elsewhere { name, manifest } => {
+            let message =
+                format!("`{name}` on this cluster applies another folder, or to another cluster, than Git says");
+            let ObjectId { kind, name, namespace, .. } = Object::new((*manifest).clone()).id;
+            let describe = namespace.and_then(|namespace| kubectl_command("describe", &kind, &name, Some(&namespace)));
+            Check::failed(CheckName::Applied, message).optional_hint(describe)
         }
-        Applier::Unread(name, trouble) => Check::unread(CheckName::Applied, &format!("`{name}`"), trouble),
+        Applier::Unread(name, error) => Check::unread(CheckName::Applied, &format!("`{name}`"), error),
         Applier::Nobody => {
-            let fact = "no Flux or Argo CD object is known that applies this root";
-            Check::cannot_tell(CheckName::Applied, fact).hint("kubectl get kustomizations,applications -A")
+            let message = "no Flux or Argo CD object is known that applies this root";
+            let list_controllers = SuggestedCommand::kubectl("get").operand("kustomizations,applications").switch("-A");
+            Check::cannot_tell(CheckName::Applied, message).hint(list_controllers)
         }
     }
-}
-
-/// Returns the command that shows an object that is called `KIND NAMESPACE/NAME`.
-fn described(name: &str) -> Option<String> {
-    let (kind, place) = name.split_once(' ')?;
-    let (namespace, name) = place.split_once('/')?;
-    kubectl("describe", (kind, name, Some(namespace)))
 }

@@ -1,172 +1,184 @@
-//! Eighth: whether a backup succeeded on the new target. A Job that fails leaves the Backup `Running` until its last pod,
-//! and says nothing then (docs/operator.md 2): what its pods show is told at once. Succeeded and Failed are for good.
+//! The `backup` check: has a backup succeeded on the new storage?
+//!
+//! A Backup stays `Running` until its Job has used up all retries, and then fails without a reason (docs/operator.md 2).
+//! The check therefore reports failing pods as soon as they appear.
 
 use jiff::Timestamp;
 
-use super::said;
+use super::object_status;
 use super::verdict::{Check, CheckName};
 use crate::model::live::Trouble;
 use crate::model::observed::{BackupObject, BackupState};
-use crate::model::shell::operand;
-use crate::suggestion::Hint;
+use crate::model::shell::is_safe_operand;
+use crate::suggestion::{Hint, SuggestedCommand};
 
-/// The backup that is followed, as far as it was read.
+/// The state of the backup that `verify` follows.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: FollowedBackup
 pub enum Followed {
+    // RENAME: Found
     There(Box<BackupObject>, Pods),
-    /// It is there, in this namespace, and says nothing of this change: why.
+    /// The backup exists but cannot prove this change. Holds its namespace and the explanation.
+    // RENAME: Unrelated
     Stray(String, String),
-    /// It is there, under way, and of another state of this change: one of this state is made after it.
+    /// A test of an earlier version of the change is still running and has to finish first.
     Earlier(Box<BackupObject>, Pods),
-    /// Its name, which no Backup of this namespace has.
+    /// No Backup has this namespace and name.
     Absent(String, String),
-    /// What was not read.
+    /// A read failed. The string names what was being read.
     Unread(String, Trouble),
-    /// None was asked for, and none was made on these storages since this time.
+    /// These storages have no backup since this time, and no test backup was requested.
+    // RENAME: NotRequested
     NotAsked(Vec<String>, Option<Timestamp>),
-    /// Its name was taken for another cluster meanwhile: the next look takes the next number.
+    /// Another cluster's backup took this name first. The next poll tries the next number.
+    // RENAME: NameTaken
     Taken(String),
-    /// None could be made.
+    // RENAME: CreationFailed
     NotMade(Trouble),
-    /// The one of this name was asked for, and whether it was made nobody heard.
+    /// The request to create this backup got no response, so it may or may not exist.
+    // RENAME: CreationUnconfirmed
     Unheard(String, Trouble),
 }
 
-/// What the pods of a backup show.
+/// The state of the pods of a backup's Job.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+// RENAME: BackupPods
 pub struct Pods {
-    /// What is wrong, the newest pod first.
+    /// The pods with a problem, newest first.
+    // RENAME: failing
     pub ill: Vec<FailingPod>,
-    /// How many ended in error.
     pub failed: u32,
-    /// How many run.
     pub running: u32,
-    /// How often the Job tries again at most.
+    /// The Job's maximum number of retries.
+    // RENAME: backoff_limit
     pub tries: Option<u32>,
-    /// What could not be read of them.
+    // RENAME: read_error
     pub trouble: Option<Trouble>,
 }
 
-/// What is wrong with a pod of a backup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailingPod {
-    /// Its name.
     pub pod: String,
-    /// What its log, or its state, says.
+    /// The problem, according to the pod's log or status.
+    // RENAME: message
     pub fact: String,
-    /// Whether trying again cannot mend it.
+    /// Whether a retry is certain to fail too.
+    // RENAME: is_permanent
     pub is_sure: bool,
-    /// What mends it.
     pub hint: Option<Hint>,
 }
 
-/// Returns whether the backup succeeded.
+// RENAME: check_backup
 pub fn backup(followed: &Followed, now: Timestamp) -> Check {
     match followed {
-        Followed::There(backup, pods) => there(backup, pods, now),
-        Followed::Stray(namespace, fact) => others(namespace, Check::failed(CheckName::Backup, fact.as_str())),
-        Followed::Absent(namespace, name) => {
-            others(namespace, Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")))
+        Followed::There(backup, pods) => check_existing(backup, pods, now),
+        Followed::Stray(namespace, message) => {
+            with_list_hint(namespace, Check::failed(CheckName::Backup, message.as_str()))
         }
-        Followed::Unread(what, trouble) => Check::unread(CheckName::Backup, what, trouble),
+        Followed::Absent(namespace, name) => {
+            with_list_hint(namespace, Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")))
+        }
+        Followed::Unread(subject, error) => Check::unread(CheckName::Backup, subject, error),
         Followed::Earlier(backup, pods) => {
-            let fact = format!(
+            let message = format!(
                 "`{}` {}; it belongs to an earlier state of the change, so a new backup has to follow it",
                 backup.meta.name,
                 progress(backup, pods)
             );
-            Check::waiting(CheckName::Backup, fact)
+            Check::waiting(CheckName::Backup, message)
         }
-        Followed::NotAsked(storages, since) => not_asked(storages, *since, now),
+        Followed::NotAsked(storages, since) => no_backup_yet(storages, *since, now),
         Followed::Taken(name) => {
             Check::waiting(CheckName::Backup, format!("`{name}` was created for another cluster in the meantime"))
         }
-        Followed::NotMade(trouble) => {
+        Followed::NotMade(error) => {
             let check =
-                Check::cannot_tell(CheckName::Backup, format!("the test backup was not created: {}", trouble.fact));
-            trouble.hint.iter().fold(check, Check::hint)
+                Check::cannot_tell(CheckName::Backup, format!("the test backup was not created: {}", error.fact));
+            check.optional_hint(error.hint.as_ref())
         }
-        Followed::Unheard(name, trouble) => {
-            let fact = format!(
+        Followed::Unheard(name, error) => {
+            let message = format!(
                 "`{name}` may have been created: {}; another run finds it and does not create a second one",
-                trouble.fact
+                error.fact
             );
-            Check::cannot_tell(CheckName::Backup, fact).hint("--test-backup")
+            Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
         }
     }
 }
 
-/// Adds the command that lists the backups that could be followed in its place.
-fn others(namespace: &str, check: Check) -> Check {
-    let command = operand(namespace).map(|namespace| format!("kubectl get pxc-backup -n {namespace}"));
-    command.into_iter().fold(check, Check::hint)
+fn with_list_hint(namespace: &str, check: Check) -> Check {
+    if !is_safe_operand(namespace) {
+        return check;
+    }
+    check.hint(SuggestedCommand::kubectl("get").operand("pxc-backup").flag("-n", namespace))
 }
 
-/// Says that there is none; a commit of a clock that runs ahead leaves nobody but leeward's own to count until then.
-fn not_asked(storages: &[String], since: Option<Timestamp>, now: Timestamp) -> Check {
-    let ahead = match since {
+/// Reports that there is no backup since the change. If the commit is dated in the future, only test backups can count.
+fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) -> Check {
+    let skew_note = match since {
         Some(since) if since > now => {
             ", which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts"
         }
         _ => "",
     };
-    let since = since.map(|since| format!(" at {since}{ahead}")).unwrap_or_default();
-    let fact = format!("no backup was made on `{}` since the change{since}", storages.join("`, `"));
-    Check::cannot_tell(CheckName::Backup, fact).hint("--test-backup")
+    let since = since.map(|since| format!(" at {since}{skew_note}")).unwrap_or_default();
+    let message = format!("no backup was made on `{}` since the change{since}", storages.join("`, `"));
+    Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
 }
 
-/// Returns what a Backup that is there says.
-fn there(backup: &BackupObject, pods: &Pods, now: Timestamp) -> Check {
+fn check_existing(backup: &BackupObject, pods: &Pods, now: Timestamp) -> Check {
     let name = &backup.meta.name;
     if let Some(since) = backup.meta.deleted.filter(|_| backup.state != BackupState::Failed) {
-        let had = if backup.state == BackupState::Succeeded { "Succeeded, and " } else { "" };
-        let fact = format!("`{name}` {had}is being deleted since {since}");
-        return Check::failed(CheckName::Backup, fact).hint("--test-backup");
+        let earlier_state = if backup.state == BackupState::Succeeded { "Succeeded, and " } else { "" };
+        let message = format!("`{name}` {earlier_state}is being deleted since {since}");
+        return Check::failed(CheckName::Backup, message).hint(Hint::switch("--test-backup"));
     }
     match backup.state {
         BackupState::Succeeded => {
-            let took = took(backup);
-            let place = &backup.destination;
-            return Check::passed(CheckName::Backup, format!("`{name}` Succeeded{took}, {place}"));
+            let took = duration_suffix(backup);
+            let destination = &backup.destination;
+            return Check::passed(CheckName::Backup, format!("`{name}` Succeeded{took}, {destination}"));
         }
-        BackupState::Failed => return failed(backup, pods),
+        BackupState::Failed => return explain_failure(backup, pods),
         _ => {}
     }
-    let age = backup.meta.created.map(|created| span(created, now)).unwrap_or_default();
+    let age =
+        backup.meta.created.map(|created| format!(", since {}", format_elapsed(created, now))).unwrap_or_default();
     let progress = progress(backup, pods);
     match pods.ill.first() {
-        Some(ill) => {
-            let fact = format!("`{name}` {progress}; pod {}: {}", ill.pod, ill.fact);
-            let check = if ill.is_sure { Check::failed } else { Check::waiting };
-            ill.hint.iter().fold(check(CheckName::Backup, fact), Check::hint)
+        Some(failing) => {
+            let message = format!("`{name}` {progress}; pod {}: {}", failing.pod, failing.fact);
+            let check = if failing.is_sure { Check::failed } else { Check::waiting };
+            check(CheckName::Backup, message).optional_hint(failing.hint.as_ref())
         }
-        None => unread(pods, Check::waiting(CheckName::Backup, format!("`{name}` {progress}{age}"))),
+        None => with_pod_read_error(pods, Check::waiting(CheckName::Backup, format!("`{name}` {progress}{age}"))),
     }
 }
 
-/// Adds that nobody could see how its pods do, where that is so.
-fn unread(pods: &Pods, check: Check) -> Check {
-    let Some(trouble) = &pods.trouble else { return check };
-    let fact = format!("{}; its pods were not read: {}", check.fact, trouble.fact);
-    trouble.hint.iter().fold(Check { fact, ..check }, Check::hint)
+fn with_pod_read_error(pods: &Pods, check: Check) -> Check {
+    let Some(error) = &pods.trouble else { return check };
+    let message = format!("{}; its pods were not read: {}", check.fact, error.fact);
+    Check { fact: message, ..check }.optional_hint(error.hint.as_ref())
 }
 
-/// Says that a backup failed, and why as far as anybody knows.
-fn failed(backup: &BackupObject, pods: &Pods) -> Check {
+fn explain_failure(backup: &BackupObject, pods: &Pods) -> Check {
     let name = &backup.meta.name;
-    let says = match (backup.error.as_str(), pods.ill.first()) {
-        ("", Some(ill)) => format!("; pod {}: {}", ill.pod, ill.fact),
+    let details = match (backup.error.as_str(), pods.ill.first()) {
+        ("", Some(failing)) => format!("; pod {}: {}", failing.pod, failing.fact),
         ("", None) if pods.trouble.is_some() => String::new(),
         ("", None) => "; its pods are gone or say nothing".to_owned(),
-        (error, Some(ill)) => format!(": {}; pod {}: {}", said::line(error), ill.pod, ill.fact),
-        (error, None) => format!(": {}", said::line(error)),
+        (error, Some(failing)) => {
+            format!(": {}; pod {}: {}", object_status::quote_message(error), failing.pod, failing.fact)
+        }
+        (error, None) => format!(": {}", object_status::quote_message(error)),
     };
-    let check = Check::failed(CheckName::Backup, format!("`{name}` Failed{says}"));
-    let hint = pods.ill.first().and_then(|ill| ill.hint.clone());
-    unread(pods, check.hint(hint.unwrap_or_else(|| "--test-backup".into())))
+    let check = Check::failed(CheckName::Backup, format!("`{name}` Failed{details}"));
+    let hint = pods.ill.first().and_then(|failing| failing.hint.clone());
+    with_pod_read_error(pods, check.hint(hint.unwrap_or_else(|| Hint::switch("--test-backup"))))
 }
 
-/// Returns how far a backup is.
+/// Returns a phrase that follows the backup's name, such as `is Running, its pod runs`.
+// RENAME: describe_progress
 pub fn progress(backup: &BackupObject, pods: &Pods) -> String {
     let state = match backup.state {
         BackupState::New => "is not started yet".to_owned(),
@@ -186,18 +198,12 @@ pub fn progress(backup: &BackupObject, pods: &Pods) -> String {
 }
 
 /// Returns how long a backup took: ` in 4 min 12 s`.
-fn took(backup: &BackupObject) -> String {
+fn duration_suffix(backup: &BackupObject) -> String {
     let times = backup.meta.created.zip(backup.completed);
-    times.map(|(created, completed)| format!(" in {}", minutes(created, completed))).unwrap_or_default()
+    times.map(|(created, completed)| format!(" in {}", format_elapsed(created, completed))).unwrap_or_default()
 }
 
-/// Returns how long ago something was: `, since 3 min 2 s`.
-fn span(since: Timestamp, now: Timestamp) -> String {
-    format!(", since {}", minutes(since, now))
-}
-
-/// Returns the time between two instants.
-fn minutes(from: Timestamp, to: Timestamp) -> String {
+fn format_elapsed(from: Timestamp, to: Timestamp) -> String {
     let seconds = to.duration_since(from).as_secs().max(0);
     match (seconds / 3600, seconds / 60 % 60, seconds % 60) {
         (0, 0, seconds) => format!("{seconds} s"),
@@ -221,93 +227,98 @@ mod tests {
         })))
     }
 
-    /// Returns what a backup comes to five minutes after it was made.
-    fn of(followed: &Followed) -> (Outcome, String, Option<String>) {
+    /// Runs the check five minutes after the backup was created.
+    fn run_check(followed: &Followed) -> (Outcome, String, Option<String>) {
         let check = backup(followed, "2026-11-22T10:05:00Z".parse().unwrap());
         (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
     }
 
-    /// Returns pods of which the newest is ill.
-    fn ill(is_sure: bool) -> Pods {
+    fn failing(is_permanent: bool) -> Pods {
         let hint = Some("leeward plan --storage minio-b".into());
-        let ill =
-            FailingPod { pod: "xb-b1-x".to_owned(), fact: "AccessDenied: the key may not".to_owned(), is_sure, hint };
-        Pods { ill: vec![ill], failed: 2, running: 1, tries: Some(10), trouble: None }
+        let failing = FailingPod {
+            pod: "xb-b1-x".to_owned(),
+            fact: "AccessDenied: the key may not".to_owned(),
+            is_sure: is_permanent,
+            hint,
+        };
+        Pods { ill: vec![failing], failed: 2, running: 1, tries: Some(10), trouble: None }
     }
 
     #[test]
-    fn says_how_it_ended() {
+    fn reports_success_and_the_cause_of_a_failure() {
         let status =
             json!({"state": "Succeeded", "completed": "2026-11-22T10:04:12Z", "destination": "s3://b/c1-x-full"});
-        let succeeded = of(&Followed::There(object(&status), Pods::default()));
-        let fact = "`b1` Succeeded in 4 min 12 s, s3://b/c1-x-full".to_owned();
-        assert_eq!(succeeded, (Outcome::Passed, fact, None));
+        let succeeded = run_check(&Followed::There(object(&status), Pods::default()));
+        let message = "`b1` Succeeded in 4 min 12 s, s3://b/c1-x-full".to_owned();
+        assert_eq!(succeeded, (Outcome::Passed, message, None));
         let error = json!({"state": "Failed", "error": "running deadline seconds exceeded"});
-        let fact = "`b1` Failed: running deadline seconds exceeded".to_owned();
+        let message = "`b1` Failed: running deadline seconds exceeded".to_owned();
         let hint = Some("--test-backup".to_owned());
-        assert_eq!(of(&Followed::There(object(&error), Pods::default())), (Outcome::Failed, fact, hint));
-        let silent = Followed::There(object(&json!({"state": "Failed"})), ill(true));
-        let fact = "`b1` Failed; pod xb-b1-x: AccessDenied: the key may not".to_owned();
+        assert_eq!(run_check(&Followed::There(object(&error), Pods::default())), (Outcome::Failed, message, hint));
+        let without_error = Followed::There(object(&json!({"state": "Failed"})), failing(true));
+        let message = "`b1` Failed; pod xb-b1-x: AccessDenied: the key may not".to_owned();
         let hint = Some("leeward plan --storage minio-b".into());
-        assert_eq!(of(&silent), (Outcome::Failed, fact, hint));
+        assert_eq!(run_check(&without_error), (Outcome::Failed, message, hint));
     }
 
     #[test]
-    fn one_that_is_being_deleted_is_no_backup_any_more_however_it_ended() {
-        for (state, had) in [("Succeeded", "Succeeded, and "), ("Running", "")] {
-            let mut going = object(&json!({"state": state, "destination": "s3://b/x"}));
-            going.meta.deleted = "2026-11-22T10:04:00Z".parse().ok();
-            let fact = format!("`b1` {had}is being deleted since 2026-11-22T10:04:00Z");
+    fn fails_for_a_backup_that_is_being_deleted() {
+        for (state, earlier_state) in [("Succeeded", "Succeeded, and "), ("Running", "")] {
+            let mut deleting = object(&json!({"state": state, "destination": "s3://b/x"}));
+            deleting.meta.deleted = "2026-11-22T10:04:00Z".parse().ok();
+            let message = format!("`b1` {earlier_state}is being deleted since 2026-11-22T10:04:00Z");
             let hint = Some("--test-backup".to_owned());
-            assert_eq!(of(&Followed::There(going, Pods::default())), (Outcome::Failed, fact, hint));
+            assert_eq!(run_check(&Followed::There(deleting, Pods::default())), (Outcome::Failed, message, hint));
         }
     }
 
     #[test]
-    fn one_of_another_state_of_the_change_is_waited_for() {
-        let fact = "`b1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
+    fn waits_for_a_test_of_an_earlier_version_of_the_change() {
+        let message = "`b1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
         let earlier = Followed::Earlier(object(&json!({"state": "Running"})), Pods::default());
-        assert_eq!(of(&earlier), (Outcome::Waiting, fact.to_owned(), None));
+        assert_eq!(run_check(&earlier), (Outcome::Waiting, message.to_owned(), None));
     }
 
     #[test]
-    fn a_pod_whose_cause_is_sure_ends_the_waiting_and_another_does_not() {
+    fn only_a_permanent_pod_failure_ends_the_wait() {
         let running = object(&json!({"state": "Running"}));
-        let fact = "`b1` is Running, 2 tries of 11 failed, the next runs; pod xb-b1-x: AccessDenied: the key may not";
-        for (is_sure, outcome) in [(true, Outcome::Failed), (false, Outcome::Waiting)] {
-            let (got, said, _) = of(&Followed::There(running.clone(), ill(is_sure)));
-            assert_eq!((got, said.as_str()), (outcome, fact));
+        let message =
+            "`b1` is Running, 2 tries of 11 failed, the next runs; pod xb-b1-x: AccessDenied: the key may not";
+        for (is_permanent, outcome) in [(true, Outcome::Failed), (false, Outcome::Waiting)] {
+            let (actual, actual_message, _) = run_check(&Followed::There(running.clone(), failing(is_permanent)));
+            assert_eq!((actual, actual_message.as_str()), (outcome, message));
         }
-        let (outcome, fact, _) = of(&Followed::There(object(&json!({})), Pods::default()));
-        assert_eq!((outcome, fact.as_str()), (Outcome::Waiting, "`b1` is not started yet, since 5 min 0 s"));
+        let (outcome, message, _) = run_check(&Followed::There(object(&json!({})), Pods::default()));
+        assert_eq!((outcome, message.as_str()), (Outcome::Waiting, "`b1` is not started yet, since 5 min 0 s"));
     }
 
     #[test]
-    fn pods_that_nobody_may_read_are_said_with_the_right() {
-        let trouble = Trouble::new(Reason::Forbidden, "user `ci` may not `list` `pods`").hint("grant verb `list`");
-        let unread = || Pods { trouble: Some(trouble.clone()), ..Pods::default() };
-        let running = of(&Followed::There(object(&json!({"state": "Running"})), unread()));
-        let fact =
+    fn names_the_permission_needed_to_read_pods() {
+        let error = Trouble::new(Reason::Forbidden, "user `ci` may not `list` `pods`").hint("grant verb `list`");
+        let unread = || Pods { trouble: Some(error.clone()), ..Pods::default() };
+        let running = run_check(&Followed::There(object(&json!({"state": "Running"})), unread()));
+        let message =
             "`b1` is Running, since 5 min 0 s; its pods were not read: user `ci` may not `list` `pods`".to_owned();
-        assert_eq!(running, (Outcome::Waiting, fact, Some("grant verb `list`".to_owned())));
-        let failed = of(&Followed::There(object(&json!({"state": "Failed"})), unread()));
-        let fact = "`b1` Failed; its pods were not read: user `ci` may not `list` `pods`".to_owned();
-        assert_eq!(failed, (Outcome::Failed, fact, Some("grant verb `list`".to_owned())));
+        assert_eq!(running, (Outcome::Waiting, message, Some("grant verb `list`".to_owned())));
+        let failed = run_check(&Followed::There(object(&json!({"state": "Failed"})), unread()));
+        let message = "`b1` Failed; its pods were not read: user `ci` may not `list` `pods`".to_owned();
+        assert_eq!(failed, (Outcome::Failed, message, Some("grant verb `list`".to_owned())));
     }
 
     #[test]
-    fn none_at_all_is_nothing_known() {
-        let told = |since: &str| of(&Followed::NotAsked(vec!["minio-b-daily".to_owned()], since.parse().ok()));
-        let (outcome, fact, hint) = told("2026-11-22T09:00:00Z");
-        let want = "no backup was made on `minio-b-daily` since the change at 2026-11-22T09:00:00Z";
-        assert_eq!((outcome, fact.as_str()), (Outcome::CannotTell, want));
+    fn is_inconclusive_without_a_backup() {
+        let check_since =
+            |since: &str| run_check(&Followed::NotAsked(vec!["minio-b-daily".to_owned()], since.parse().ok()));
+        let (outcome, message, hint) = check_since("2026-11-22T09:00:00Z");
+        let expected = "no backup was made on `minio-b-daily` since the change at 2026-11-22T09:00:00Z";
+        assert_eq!((outcome, message.as_str()), (Outcome::CannotTell, expected));
         assert_eq!(hint.as_deref(), Some("--test-backup"));
-        let ahead = "no backup was made on `minio-b-daily` since the change at 2026-11-22T10:15:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
-        assert_eq!(told("2026-11-22T10:15:00Z").1, ahead);
-        let trouble = Trouble::new(Reason::Forbidden, "user `ci` may not `create` it").hint("grant verb `create`");
-        let (outcome, fact, hint) = of(&Followed::NotMade(trouble));
+        let skew_note = "no backup was made on `minio-b-daily` since the change at 2026-11-22T10:15:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
+        assert_eq!(check_since("2026-11-22T10:15:00Z").1, skew_note);
+        let error = Trouble::new(Reason::Forbidden, "user `ci` may not `create` it").hint("grant verb `create`");
+        let (outcome, message, hint) = run_check(&Followed::NotMade(error));
         assert_eq!(
-            (outcome, fact.as_str()),
+            (outcome, message.as_str()),
             (Outcome::CannotTell, "the test backup was not created: user `ci` may not `create` it")
         );
         assert_eq!(hint.as_deref(), Some("grant verb `create`"));

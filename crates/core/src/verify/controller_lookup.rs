@@ -59,7 +59,7 @@ fn find_declared_controller<'a>(live: &'a Live, desired: &'a DesiredCluster) -> 
     for owner in desired.root.owners() {
         match live.objects.get(&Object::new(owner.manifest.clone()).id) {
             Some(Reading::Found(object)) if preview::is_elsewhere(&owner.manifest, object) => {
-                fallback = Some(Applier::Elsewhere(&owner.object));
+                fallback = Some(Applier::Elsewhere { name: &owner.object, manifest: &owner.manifest });
             }
             Some(Reading::Found(object)) => return Some(classify_controller(object, live, desired)),
             Some(Reading::Unread(error)) => return Some(Applier::Unread(&owner.object, error)),

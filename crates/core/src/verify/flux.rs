@@ -1,157 +1,176 @@
-//! Whether Flux applied the change: by the revision that its Kustomization applied last, and by that of its source.
-//! Must never take a revision for ours because the object is Ready: an older one is Ready too (docs/gitops.md 2.2).
+//! The `applied` check for Flux, based on the revisions of the Kustomization and its source.
+//!
+//! The `Ready` condition alone is not enough, because it may refer to an older revision (docs/gitops.md 2.2).
 
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::revision::{Carries, commit_id, shown};
-use super::said::{self, Condition, condition, text};
+use super::object_status::{self, Condition, condition, text_at};
+use super::revision::{Carries, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
-use crate::model::shell::operand;
+use crate::model::shell::is_safe_operand;
+use crate::suggestion::{Hint, SuggestedCommand};
 
-/// Reasons after which the objects are applied all the same: what is not well of them is seen on them.
-const APPLIED_ANYWAY: [&str; 2] = ["HealthCheckFailed", "PruneFailed"];
-/// Reasons that say that applying itself did not work.
-const REFUSED: [&str; 3] = ["BuildFailed", "ReconciliationFailed", "ValidationFailed"];
-/// What its words have where the API server, or a webhook that it asks, did not answer: Flux tries again by itself.
-const PASSING: [&str; 5] =
+/// Reasons for `Ready=False` that occur after the objects were applied. Later checks examine those objects.
+const FAILED_AFTER_APPLY: [&str; 2] = ["HealthCheckFailed", "PruneFailed"];
+/// Reasons for `Ready=False` that mean that the objects were not applied.
+const FAILED_TO_APPLY: [&str; 3] = ["BuildFailed", "ReconciliationFailed", "ValidationFailed"];
+/// Parts of messages about an unreachable API server or webhook. Flux retries after these errors.
+const TRANSIENT_ERRORS: [&str; 5] =
     ["failed calling webhook", "connection refused", "i/o timeout", "deadline exceeded", "etcdserver: "];
 
-/// What Flux shows.
+/// A live Flux Kustomization.
 #[derive(Debug, Clone, Copy)]
+// RENAME: FluxKustomization
 pub struct Flux<'a> {
-    /// The Kustomization.
     pub object: &'a Value,
-    /// Its source, where it was read.
+    /// The source object, such as a `GitRepository`, if it could be read.
     pub source: Option<&'a Value>,
 }
 
 impl Flux<'_> {
-    /// Returns the commits that are named, for Git to say what they carry.
+    /// Returns the commits that the Kustomization and its source refer to.
     pub fn commits(&self) -> Vec<String> {
-        let source = self.source.map(|source| text(source, "/status/artifact/revision")).unwrap_or_default();
-        let all = [self.applied(), text(self.object, "/status/lastAttemptedRevision"), source];
-        all.into_iter().filter_map(commit_id).map(str::to_owned).collect()
+        let source = self.source.map(|source| text_at(source, "/status/artifact/revision")).unwrap_or_default();
+        let revisions = [self.applied_revision(), text_at(self.object, "/status/lastAttemptedRevision"), source];
+        revisions.into_iter().filter_map(commit_id).map(str::to_owned).collect()
     }
 
-    /// Returns the revision that was applied; of an artifact that is none of Git the revision that it was made from.
-    fn applied(&self) -> &str {
-        match text(self.object, "/status/lastAppliedOriginRevision") {
-            "" => text(self.object, "/status/lastAppliedRevision"),
+    /// Returns the last applied revision. For an OCI artifact, prefers the Git revision that it was built from.
+    fn applied_revision(&self) -> &str {
+        match text_at(self.object, "/status/lastAppliedOriginRevision") {
+            "" => text_at(self.object, "/status/lastAppliedRevision"),
             origin => origin,
         }
     }
 
-    /// Returns when it applied the revision that it is at.
+    /// Returns when the Kustomization became ready.
     pub(super) fn applied_at(&self) -> Option<Timestamp> {
         condition(self.object, "Ready").filter(|ready| ready.status == "True").and_then(|ready| ready.since)
     }
 
-    /// Returns how it is called.
     fn name(&self) -> String {
-        let name = format!("{}/{}", text(self.object, "/metadata/namespace"), text(self.object, "/metadata/name"));
+        let name =
+            format!("{}/{}", text_at(self.object, "/metadata/namespace"), text_at(self.object, "/metadata/name"));
         format!("Flux `Kustomization {name}`")
     }
 
-    /// Returns whether the change is applied.
-    pub(super) fn check(&self, carries: &dyn Fn(&str) -> Carries) -> Check {
-        let of = |revision: &str| commit_id(revision).map(carries);
+    pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> Carries) -> Check {
+        let revision_has_change = |revision: &str| commit_id(revision).map(commit_has_change);
         let ready = condition(self.object, "Ready");
-        let applied = self.applied();
-        match of(applied) {
+        let applied = self.applied_revision();
+        match revision_has_change(applied) {
             Some(Carries::Yes) => return self.passed(applied, ready.as_ref()),
-            None if !applied.is_empty() => return self.unnamed(applied),
+            None if !applied.is_empty() => return self.not_a_commit(applied),
             _ => {}
         }
-        let attempted = text(self.object, "/status/lastAttemptedRevision");
-        if of(attempted) == Some(Carries::Yes)
+        let attempted = text_at(self.object, "/status/lastAttemptedRevision");
+        if revision_has_change(attempted) == Some(Carries::Yes)
             && let Some(ready) = ready.as_ref().filter(|ready| ready.status == "False")
         {
-            if APPLIED_ANYWAY.contains(&ready.reason) {
-                let fact = format!("{} applied {}, then {}", self.name(), shown(attempted), words(ready));
-                return Check::passed(CheckName::Applied, fact);
+            if FAILED_AFTER_APPLY.contains(&ready.reason) {
+                let message =
+                    format!("{} applied {}, then {}", self.name(), abbreviate(attempted), describe_condition(ready));
+                return Check::passed(CheckName::Applied, message);
             }
-            let is_passing = PASSING.iter().any(|words| ready.message.contains(words));
-            if REFUSED.contains(&ready.reason) && !is_passing {
-                let fact = format!("{} does not apply {}: {}", self.name(), shown(attempted), words(ready));
-                return Check::failed(CheckName::Applied, fact);
+            let is_transient = TRANSIENT_ERRORS.iter().any(|phrase| ready.message.contains(phrase));
+            if FAILED_TO_APPLY.contains(&ready.reason) && !is_transient {
+                let message =
+                    format!("{} does not apply {}: {}", self.name(), abbreviate(attempted), describe_condition(ready));
+                return Check::failed(CheckName::Applied, message);
             }
         }
-        if of(applied) == Some(Carries::Unknown) {
-            let fact = format!("{} applied {}, which is not in this clone", self.name(), shown(applied));
-            return Check::cannot_tell(CheckName::Applied, fact).hint("git fetch");
+        if revision_has_change(applied) == Some(Carries::Unknown) {
+            let message = format!("{} applied {}, which is not in this clone", self.name(), abbreviate(applied));
+            return Check::cannot_tell(CheckName::Applied, message).hint(SuggestedCommand::git("fetch"));
         }
-        self.not_yet(applied, ready.as_ref(), &of)
+        self.explain_not_applied(applied, ready.as_ref(), &revision_has_change)
     }
 
-    /// Says that it is applied.
     fn passed(&self, applied: &str, ready: Option<&Condition<'_>>) -> Check {
         let when = ready.filter(|ready| ready.status == "True").and_then(|ready| ready.since);
-        let fact = format!("{} applied {}{}", self.name(), shown(applied), said::at(when));
-        let ill = ready.filter(|ready| ready.status == "False");
-        let then = ill.map(|ready| format!(", then {}", words(ready))).unwrap_or_default();
-        Check::passed(CheckName::Applied, fact + &then)
+        let message = format!("{} applied {}{}", self.name(), abbreviate(applied), object_status::time_suffix(when));
+        let not_ready = ready.filter(|ready| ready.status == "False");
+        let later_error = not_ready.map(|ready| format!(", then {}", describe_condition(ready))).unwrap_or_default();
+        Check::passed(CheckName::Applied, message + &later_error)
     }
 
-    /// Says that what is applied names no commit.
-    fn unnamed(&self, applied: &str) -> Check {
-        let fact = format!("{} applied {}, which is not a Git commit", self.name(), shown(applied));
-        Check::cannot_tell(CheckName::Applied, fact)
+    fn not_a_commit(&self, applied: &str) -> Check {
+        let message = format!("{} applied {}, which is not a Git commit", self.name(), abbreviate(applied));
+        Check::cannot_tell(CheckName::Applied, message)
             .hint("the annotation `org.opencontainers.image.revision` on the artifact")
     }
 
-    /// Says why it is not applied, and whether it still may be.
-    fn not_yet(&self, applied: &str, ready: Option<&Condition<'_>>, of: &dyn Fn(&str) -> Option<Carries>) -> Check {
-        let at = match applied {
+    fn explain_not_applied(
+        &self,
+        applied: &str,
+        ready: Option<&Condition<'_>>,
+        revision_has_change: &dyn Fn(&str) -> Option<Carries>,
+    ) -> Check {
+        let progress = match applied {
             "" => "nothing was applied yet".to_owned(),
-            applied => format!("it applied {}, which does not have the change", shown(applied)),
+            applied => format!("it applied {}, which does not have the change", abbreviate(applied)),
         };
         if self.object.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
-            let check = Check::failed(CheckName::Applied, format!("{} is suspended; {at}", self.name()));
-            return resumed("kustomization", self.object).into_iter().fold(check, Check::hint);
+            let check = Check::failed(CheckName::Applied, format!("{} is suspended; {progress}", self.name()));
+            return check.optional_hint(resume_command(&["kustomization"], self.object));
         }
-        if let Some(check) = self.source.and_then(|source| self.behind(source, &at, of)) {
+        if let Some(check) = self.source.and_then(|source| self.check_source(source, &progress, revision_has_change)) {
             return check;
         }
-        let why = ready.filter(|ready| ready.status == "False").map(words);
-        let fact = format!("{}: {at}{}", self.name(), why.map(|why| format!("; {why}")).unwrap_or_default());
-        Check::waiting(CheckName::Applied, fact).hint("--reconcile")
+        let reason = ready.filter(|ready| ready.status == "False").map(describe_condition);
+        let message =
+            format!("{}: {progress}{}", self.name(), reason.map(|reason| format!("; {reason}")).unwrap_or_default());
+        Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"))
     }
 
-    /// Says that its source lacks the change, where it does.
-    fn behind(&self, source: &Value, at: &str, of: &dyn Fn(&str) -> Option<Carries>) -> Option<Check> {
-        let kind = text(source, "/kind");
-        let place = text(source, "/metadata/namespace");
-        let named = format!("`{kind} {place}/{}`", text(source, "/metadata/name"));
-        let revision = text(source, "/status/artifact/revision");
-        if of(revision) == Some(Carries::Yes) {
+    /// Explains why the source has not fetched the change. Returns `None` if it has.
+    fn check_source(
+        &self,
+        source: &Value,
+        progress: &str,
+        revision_has_change: &dyn Fn(&str) -> Option<Carries>,
+    ) -> Option<Check> {
+        let kind = text_at(source, "/kind");
+        let namespace = text_at(source, "/metadata/namespace");
+        let source_name = format!("`{kind} {namespace}/{}`", text_at(source, "/metadata/name"));
+        let revision = text_at(source, "/status/artifact/revision");
+        if revision_has_change(revision) == Some(Carries::Yes) {
             return None;
         }
         if source.pointer("/spec/suspend") == Some(&Value::Bool(true)) {
-            let fact = format!("{}: {at}, and its source {named} is suspended", self.name());
-            let check = Check::failed(CheckName::Applied, fact);
-            return Some(resumed("source git", source).into_iter().fold(check, Check::hint));
+            let message = format!("{}: {progress}, and its source {source_name} is suspended", self.name());
+            let check = Check::failed(CheckName::Applied, message);
+            return Some(check.optional_hint(resume_command(&["source", "git"], source)));
         }
         let ready = condition(source, "Ready").filter(|ready| ready.status == "False");
-        let why = ready.as_ref().map(|ready| format!("; {}", words(ready))).unwrap_or_default();
-        let has = if revision.is_empty() { "nothing yet".to_owned() } else { shown(revision) };
-        let fact = format!("{}: {at}; its source {named} has {has}{why}", self.name());
-        // A commit that is signed by nobody it knows stays refused.
+        let reason = ready.as_ref().map(|ready| format!("; {}", describe_condition(ready))).unwrap_or_default();
+        let fetched = if revision.is_empty() { "nothing yet".to_owned() } else { abbreviate(revision) };
+        let message = format!("{}: {progress}; its source {source_name} has {fetched}{reason}", self.name());
+
+        // Waiting does not help if the commit's signature cannot be verified.
         let is_refused =
             ready.is_some_and(|ready| ready.reason.contains("Verif") || ready.reason.contains("Signature"));
         let check = if is_refused { Check::failed } else { Check::waiting };
-        Some(check(CheckName::Applied, fact).hint("--reconcile"))
+        Some(check(CheckName::Applied, message).hint(Hint::switch("--reconcile")))
     }
 }
 
-/// Returns the command that ends a suspension.
-fn resumed(what: &str, object: &Value) -> Option<String> {
-    let name = text(object, "/metadata/name");
-    let place = text(object, "/metadata/namespace");
-    Some(format!("flux resume {what} {} --namespace {}", operand(name)?, operand(place)?))
+/// Returns `flux resume` for an object, or `None` if its name or namespace would be read as a flag.
+fn resume_command(subcommands: &[&str], object: &Value) -> Option<SuggestedCommand> {
+    let name = text_at(object, "/metadata/name");
+    let namespace = text_at(object, "/metadata/namespace");
+    if !is_safe_operand(name) || !is_safe_operand(namespace) {
+        return None;
+    }
+
+    let mut command = SuggestedCommand::program("flux").operand("resume");
+    for subcommand in subcommands {
+        command = command.operand(subcommand);
+    }
+    Some(command.operand(name).flag("--namespace", namespace))
 }
 
-/// Returns what a condition says.
-fn words(condition: &Condition<'_>) -> String {
-    format!("{}: {}", condition.reason, said::line(condition.message))
+fn describe_condition(condition: &Condition<'_>) -> String {
+    format!("{}: {}", condition.reason, object_status::quote_message(condition.message))
 }

@@ -1,80 +1,86 @@
-//! Third: whether the live cluster holds every field that Git says, whatever the controller claims: a field can be taken
-//! back by hand, kept by another manager, or patched on the way.
+//! The `intended` check: does the live `spec.backup` have every field that Git declares?
+//!
+//! The controller's status does not prove that. A field can be edited by hand, kept by another field manager, or patched
+//! during deployment.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::Trouble;
+use crate::suggestion::{Hint, placeholder};
 
-/// What the live cluster is, held against Git.
+/// The result of comparing the live cluster with Git.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: SpecComparison
 pub enum Intended {
     Compared {
-        /// Fields of the backup block that are not as Git says.
+        // RENAME: drifted
         missing: Vec<Missing>,
-        /// Fields of which nobody knows what the controller makes of them, and why.
+        /// The path of each field whose applied value cannot be predicted, with the reason.
         unsure: Vec<(String, String)>,
-        /// What the backup block holds, for people: `3 storages, 2 schedules, …`.
+        /// A summary of `spec.backup`, such as `3 storages, 2 schedules, …`.
         summary: String,
     },
+    /// The cluster with this name does not exist.
     Absent(String),
-    /// It was not read.
     Unread(Trouble),
 }
 
-/// A field that is not as Git says.
+/// A field whose live value differs from Git.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: DriftedField
 pub struct Missing {
-    /// `spec.backup.schedule`.
+    /// For example `spec.backup.schedule`.
     pub path: String,
     /// Who wrote the live value and when: `kubectl-edit, 2026-11-20`.
+    // RENAME: changed_by
     pub by: Option<String>,
 }
 
 /// Whether it is known that the controller applied the change.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ApplyStatus
 pub enum Known {
-    /// It did: what is not there was taken back, or never takes.
+    /// The change was applied, so waiting will not remove a difference.
     Applied,
-    /// Nobody can tell: it may still come.
+    /// The change may still be applied.
+    // RENAME: Unknown
     NotTold,
 }
 
-/// Returns whether the live cluster holds what Git says.
-pub fn intended(intended: &Intended, known: Known) -> Check {
-    match intended {
+// RENAME: check_intended
+pub fn intended(comparison: &Intended, apply_status: Known) -> Check {
+    match comparison {
         Intended::Absent(name) => {
-            let fact = format!("`{name}` is not on this cluster");
-            Check::failed(CheckName::Intended, fact).hint("--context NAME")
+            let message = format!("`{name}` is not on this cluster");
+            Check::failed(CheckName::Intended, message).hint(Hint::flag("--context", placeholder("NAME")))
         }
-        Intended::Unread(trouble) => Check::unread(CheckName::Intended, "the cluster's object", trouble),
+        Intended::Unread(error) => Check::unread(CheckName::Intended, "the cluster's object", error),
         Intended::Compared { missing, unsure, summary } => {
             if missing.is_empty() {
-                return whole(unsure, summary);
+                return check_without_drift(unsure, summary);
             }
-            let fields: Vec<String> = missing.iter().take(4).map(field).collect();
+            let fields: Vec<String> = missing.iter().take(4).map(describe_field).collect();
             let more = missing.len().saturating_sub(fields.len());
             let more = if more == 0 { String::new() } else { format!(" and {more} more") };
-            let fact = format!("the cluster differs from Git: {}{more}", fields.join(", "));
-            match known {
-                Known::Applied => Check::failed(CheckName::Intended, fact).hint("--reconcile"),
-                Known::NotTold => Check::waiting(CheckName::Intended, fact).hint("--reconcile"),
+            let message = format!("the cluster differs from Git: {}{more}", fields.join(", "));
+            match apply_status {
+                Known::Applied => Check::failed(CheckName::Intended, message).hint(Hint::switch("--reconcile")),
+                Known::NotTold => Check::waiting(CheckName::Intended, message).hint(Hint::switch("--reconcile")),
             }
         }
     }
 }
 
-/// Returns what is said where nothing is known to be missing.
-fn whole(unsure: &[(String, String)], summary: &str) -> Check {
+fn check_without_drift(unsure: &[(String, String)], summary: &str) -> Check {
     match unsure.first() {
         None => Check::passed(CheckName::Intended, format!("the cluster has `spec.backup` as in Git: {summary}")),
-        Some((path, why)) => Check::cannot_tell(
+        Some((path, reason)) => Check::cannot_tell(
             CheckName::Intended,
-            format!("what the controller does with `{path}` is not known: {why}"),
+            format!("what the controller does with `{path}` is not known: {reason}"),
         ),
     }
 }
 
-/// Returns a field with who wrote it.
-fn field(missing: &Missing) -> String {
+fn describe_field(missing: &Missing) -> String {
     let by = missing.by.as_ref().map(|by| format!(" ({by})")).unwrap_or_default();
     format!("`{}`{by}", missing.path)
 }
@@ -84,26 +90,26 @@ mod tests {
     use super::*;
     use crate::verify::Outcome;
 
-    /// Returns what a comparison comes to.
-    fn of(missing: &[(&str, Option<&str>)], unsure: &[(&str, &str)], known: Known) -> (Outcome, String) {
-        let own = |text: &&str| (*text).to_owned();
-        let missing = missing.iter().map(|(path, by)| Missing { path: own(path), by: by.as_ref().map(own) }).collect();
-        let unsure = unsure.iter().map(|(path, why)| (own(path), own(why))).collect();
-        let check = intended(&Intended::Compared { missing, unsure, summary: "2 storages".to_owned() }, known);
+    fn run_check(missing: &[(&str, Option<&str>)], unsure: &[(&str, &str)], apply_status: Known) -> (Outcome, String) {
+        let owned = |text: &&str| (*text).to_owned();
+        let missing =
+            missing.iter().map(|(path, by)| Missing { path: owned(path), by: by.as_ref().map(owned) }).collect();
+        let unsure = unsure.iter().map(|(path, reason)| (owned(path), owned(reason))).collect();
+        let check = intended(&Intended::Compared { missing, unsure, summary: "2 storages".to_owned() }, apply_status);
         (check.outcome, check.fact)
     }
 
     #[test]
-    fn a_field_that_is_missing_after_the_sync_was_taken_back_and_before_it_is_waited_for() {
+    fn drift_fails_after_the_sync_and_is_waited_for_before_it() {
         let missing = [("spec.backup.schedule", Some("kubectl-edit, 2026-11-20")), ("spec.backup.pitr.enabled", None)];
-        let fact = "the cluster differs from Git: `spec.backup.schedule` (kubectl-edit, 2026-11-20), `spec.backup.pitr.enabled`";
-        assert_eq!(of(&missing, &[], Known::Applied), (Outcome::Failed, fact.to_owned()));
-        assert_eq!(of(&missing, &[], Known::NotTold), (Outcome::Waiting, fact.to_owned()));
-        let whole = "the cluster has `spec.backup` as in Git: 2 storages";
-        assert_eq!(of(&[], &[], Known::NotTold), (Outcome::Passed, whole.to_owned()));
+        let message = "the cluster differs from Git: `spec.backup.schedule` (kubectl-edit, 2026-11-20), `spec.backup.pitr.enabled`";
+        assert_eq!(run_check(&missing, &[], Known::Applied), (Outcome::Failed, message.to_owned()));
+        assert_eq!(run_check(&missing, &[], Known::NotTold), (Outcome::Waiting, message.to_owned()));
+        let matching = "the cluster has `spec.backup` as in Git: 2 storages";
+        assert_eq!(run_check(&[], &[], Known::NotTold), (Outcome::Passed, matching.to_owned()));
         let unsure = "what the controller does with `spec.backup` is not known: `spec.patches[0]`";
         assert_eq!(
-            of(&[], &[("spec.backup", "`spec.patches[0]`")], Known::Applied),
+            run_check(&[], &[("spec.backup", "`spec.patches[0]`")], Known::Applied),
             (Outcome::CannotTell, unsure.to_owned())
         );
     }
@@ -111,6 +117,9 @@ mod tests {
     #[test]
     fn many_missing_fields_are_counted() {
         let missing = [("a", None), ("b", None), ("c", None), ("d", None), ("e", None), ("f", None)];
-        assert_eq!(of(&missing, &[], Known::Applied).1, "the cluster differs from Git: `a`, `b`, `c`, `d` and 2 more");
+        assert_eq!(
+            run_check(&missing, &[], Known::Applied).1,
+            "the cluster differs from Git: `a`, `b`, `c`, `d` and 2 more"
+        );
     }
 }

@@ -1,141 +1,146 @@
-//! Sixth: whether a new backup can start, where backups must not run side by side: the lock has no end of its own, so a
-//! backup that hangs on the dead storage keeps it (docs/operator.md 12.7), and one whose storage went leaks it (12.8).
-//! Must never advise to delete a backup that is not over (12.9), nor a lock whose holder was not looked for after it was read.
+//! The `lock` check: can a new backup get the Lease that serializes a cluster's backups?
+//!
+//! The Lease never expires. A backup that hangs on a dead storage keeps it (docs/operator.md 12.7), and a backup whose
+//! storage was removed leaks it (12.8). Hints never suggest deleting an unfinished backup (12.9), and only suggest
+//! deleting the Lease after its holder has been looked up.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::Trouble;
 use crate::model::observed::{BackupObject, BackupState, JobState, LeaseState};
 
-/// The lock, as far as it was read.
+/// The live state of the backup Lease.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: BackupLock
 pub enum Lock {
-    /// Backups may run side by side: there is none.
+    /// The cluster allows parallel backups.
+    // RENAME: NotUsed
     None,
-    /// Nobody ever took it.
     Absent,
-    /// It was not read.
     Unread(Trouble),
+    // RENAME: Found
     There(LeaseState),
 }
 
-/// What the one who holds the lock is up to.
+/// The state of the backup that holds the lock.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: LockHolder
 pub enum Holder {
-    /// It gets on.
+    /// Its Job is making progress.
     Working,
-    /// It will not come to an end by itself.
+    /// Its Job will not finish without intervention.
     Stuck,
-    /// It was not read, so that nobody knows.
     Unread(Trouble),
-    /// Its Job is no longer at work, or gone.
+    /// Its Job has stopped or does not exist.
     Idle,
-    /// Who held the lock when it was read first no longer does.
+    /// It released the lock after the Lease was first read.
     Changed,
 }
 
-/// Returns whether a new backup can start; `None` where backups need no lock. `backups` were listed after the lock was read;
-/// `own` is the backup that is followed; `holder` says what the one who holds the lock is up to: a Backup, or, of one that
-/// is not among them, whether the lock is still as it was.
+/// Runs the check. Returns `None` if the cluster uses no lock.
+///
+/// `backups` must have been listed after the Lease was read, or a new holder would appear to be missing.
+/// `inspect_holder` gets the Backup that holds the lock. If there is none, it gets `None` and must read the Lease again.
+// RENAME: check_lock
 pub fn lock(
     lock: &Lock,
     backups: Result<&[BackupObject], &Trouble>,
-    own: Option<&str>,
-    holder: &dyn Fn(Option<&BackupObject>) -> Holder,
+    followed_backup: Option<&str>,
+    inspect_holder: &dyn Fn(Option<&BackupObject>) -> Holder,
 ) -> Option<Check> {
     let lease = match lock {
         Lock::None => return None,
-        Lock::Absent => return Some(free()),
-        Lock::Unread(trouble) => return Some(Check::unread(CheckName::Lock, "the backup lock", trouble)),
-        Lock::There(lease) if lease.holder.is_empty() => return Some(free()),
+        Lock::Absent => return Some(lock_is_free()),
+        Lock::Unread(error) => return Some(Check::unread(CheckName::Lock, "the backup lock", error)),
+        Lock::There(lease) if lease.holder.is_empty() => return Some(lock_is_free()),
         Lock::There(lease) => lease,
     };
     let backups = match backups {
         Ok(backups) => backups,
-        Err(trouble) => {
-            let what = format!("`{}` holds the backup lock; the list of backups", lease.holder);
-            return Some(Check::unread(CheckName::Lock, &what, trouble));
+        Err(error) => {
+            let subject = format!("`{}` holds the backup lock; the list of backups", lease.holder);
+            return Some(Check::unread(CheckName::Lock, &subject, error));
         }
     };
     Some(match backups.iter().find(|backup| lease.is_held_by(backup)) {
-        Some(backup) if Some(backup.meta.name.as_str()) == own => {
+        Some(backup) if Some(backup.meta.name.as_str()) == followed_backup => {
             Check::passed(CheckName::Lock, format!("`{}` holds the lock itself", backup.meta.name))
         }
-        Some(backup) if backup.state.is_over() => leaked(lease, backup, holder),
-        Some(backup) => held(lease, backup, &holder(Some(backup))),
-        None => gone(lease, &holder(None)),
+        Some(backup) if backup.state.is_over() => held_by_finished_backup(lease, backup, inspect_holder),
+        Some(backup) => held_by_active_backup(lease, backup, &inspect_holder(Some(backup))),
+        None => held_by_missing_backup(lease, &inspect_holder(None)),
     })
 }
 
-/// Says that nobody holds it.
-fn free() -> Check {
+fn lock_is_free() -> Check {
     Check::passed(CheckName::Lock, "no other backup holds the lock")
 }
 
-/// Says that a backup which is over holds it: only the lease may go, since the data of the backup may go with it. The Job of
-/// one that failed may run on (docs/operator.md 12.3): then its end comes first.
-fn leaked(lease: &LeaseState, backup: &BackupObject, holder: &dyn Fn(Option<&BackupObject>) -> Holder) -> Check {
-    let fact = format!("backup `{}` is {} and still holds the backup lock", backup.meta.name, backup.state);
+/// Suggests deleting the Lease, not the Backup, which could take its data with it.
+/// The Job of a failed backup may still be running (docs/operator.md 12.3), and then has to be stopped first.
+fn held_by_finished_backup(
+    lease: &LeaseState,
+    backup: &BackupObject,
+    inspect_holder: &dyn Fn(Option<&BackupObject>) -> Holder,
+) -> Check {
+    let message = format!("backup `{}` is {} and still holds the backup lock", backup.meta.name, backup.state);
     if backup.state == BackupState::Succeeded {
-        return freed(lease, Check::waiting(CheckName::Lock, fact));
+        return with_release_hint(lease, Check::waiting(CheckName::Lock, message));
     }
-    match holder(Some(backup)) {
+    match inspect_holder(Some(backup)) {
         Holder::Working | Holder::Stuck => {
-            let fact = format!("{fact}; its Job still runs: end it first, then release the lock");
-            ended(lease, backup, Check::failed(CheckName::Lock, fact))
+            let message = format!("{message}; its Job still runs: end it first, then release the lock");
+            with_stop_job_hint(lease, backup, Check::failed(CheckName::Lock, message))
         }
-        Holder::Unread(trouble) => Check::unread(CheckName::Lock, &format!("{fact}; its Job"), &trouble),
+        Holder::Unread(error) => Check::unread(CheckName::Lock, &format!("{message}; its Job"), &error),
         Holder::Idle | Holder::Changed => {
-            freed(lease, Check::failed(CheckName::Lock, format!("{fact}, and nothing releases it")))
+            with_release_hint(lease, Check::failed(CheckName::Lock, format!("{message}, and nothing releases it")))
         }
     }
 }
 
-/// Says that another backup holds it that is not over; how it is ended only where it does not get on.
-fn held(lease: &LeaseState, backup: &BackupObject, holder: &Holder) -> Check {
+/// Waits for the other backup. Only suggests stopping its Job if that is stuck.
+fn held_by_active_backup(lease: &LeaseState, backup: &BackupObject, holder: &Holder) -> Check {
     let name = &backup.meta.name;
     let storage = &backup.storage;
     let state = backup.state;
-    let fact =
+    let message =
         format!("backup `{name}` on `{storage}` is {state} and holds the backup lock, so a new backup has to wait");
     match holder {
         Holder::Stuck => {
-            let fact = format!("{fact}; you can end its Job, but never delete the backup");
-            ended(lease, backup, Check::waiting(CheckName::Lock, fact))
+            let message = format!("{message}; you can end its Job, but never delete the backup");
+            with_stop_job_hint(lease, backup, Check::waiting(CheckName::Lock, message))
         }
-        Holder::Unread(trouble) => {
-            let fact = format!("{fact}; whether it makes progress is not known: {}", trouble.fact);
-            trouble.hint.iter().fold(Check::waiting(CheckName::Lock, fact), Check::hint)
+        Holder::Unread(error) => {
+            let message = format!("{message}; whether it makes progress is not known: {}", error.fact);
+            Check::waiting(CheckName::Lock, message).optional_hint(error.hint.as_ref())
         }
-        Holder::Working | Holder::Idle | Holder::Changed => Check::waiting(CheckName::Lock, fact),
+        Holder::Working | Holder::Idle | Holder::Changed => Check::waiting(CheckName::Lock, message),
     }
 }
 
-/// Says that it is held by what is not there.
-fn gone(lease: &LeaseState, holder: &Holder) -> Check {
+fn held_by_missing_backup(lease: &LeaseState, holder: &Holder) -> Check {
     let name = &lease.holder;
     match holder {
         Holder::Changed => {
             Check::waiting(CheckName::Lock, format!("`{name}` released the backup lock during the check"))
         }
-        Holder::Unread(trouble) => {
-            let what = format!("`{name}` is not an existing backup; the backup lock");
-            Check::unread(CheckName::Lock, &what, trouble)
+        Holder::Unread(error) => {
+            let subject = format!("`{name}` is not an existing backup; the backup lock");
+            Check::unread(CheckName::Lock, &subject, error)
         }
         Holder::Working | Holder::Stuck | Holder::Idle => {
-            let fact = format!("`{name}` holds the backup lock, but is not an existing backup");
-            freed(lease, Check::failed(CheckName::Lock, fact))
+            let message = format!("`{name}` holds the backup lock, but is not an existing backup");
+            with_release_hint(lease, Check::failed(CheckName::Lock, message))
         }
     }
 }
 
-/// Adds the command that frees the lock.
-fn freed(lease: &LeaseState, check: Check) -> Check {
-    lease.freed(&lease.meta.namespace).into_iter().fold(check, Check::hint)
+fn with_release_hint(lease: &LeaseState, check: Check) -> Check {
+    check.optional_hint(lease.freed(&lease.meta.namespace))
 }
 
-/// Adds the command that ends the Job of a backup.
-fn ended(lease: &LeaseState, backup: &BackupObject, check: Check) -> Check {
-    JobState::ended(&backup.job(), &lease.meta.namespace).into_iter().fold(check, Check::hint)
+fn with_stop_job_hint(lease: &LeaseState, backup: &BackupObject, check: Check) -> Check {
+    check.optional_hint(JobState::ended(&backup.job(), &lease.meta.namespace))
 }
 
 #[cfg(test)]
@@ -146,8 +151,7 @@ mod tests {
     use crate::model::live::Reason;
     use crate::verify::Outcome;
 
-    /// The command that frees the lock.
-    const FREED: &str = "kubectl delete lease pxc-c1-backup-lock -n pxc";
+    const RELEASE_COMMAND: &str = "kubectl delete lease pxc-c1-backup-lock -n pxc";
 
     fn backup(name: &str, state: &str) -> BackupObject {
         BackupObject::read(&json!({
@@ -156,87 +160,96 @@ mod tests {
         }))
     }
 
-    /// Returns a lock that somebody holds.
-    fn by(holder: &str) -> Lock {
+    fn held_by(holder: &str) -> Lock {
         Lock::There(LeaseState::read(&json!({
             "metadata": {"namespace": "pxc", "name": "pxc-c1-backup-lock"}, "spec": {"holderIdentity": holder},
         })))
     }
 
-    /// What a check says.
-    type Said = (Outcome, String, Option<String>);
+    /// The outcome, message and hint of a check.
+    type CheckSummary = (Outcome, String, Option<String>);
 
-    /// Returns what a lock comes to beside five backups, of which `mine` is followed.
-    fn of(given: &Lock, holder: &Holder) -> Said {
+    /// Runs the check with four backups, of which `mine` is followed.
+    fn run_check(state: &Lock, holder: &Holder) -> CheckSummary {
         let backups = [("old", "Running"), ("done", "Failed"), ("good", "Succeeded"), ("mine", "Starting")]
             .map(|(name, state)| backup(name, state));
-        let check = lock(given, Ok(&backups), Some("mine"), &|_| holder.clone()).unwrap();
+        let check = lock(state, Ok(&backups), Some("mine"), &|_| holder.clone()).unwrap();
         (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
     }
 
-    /// Returns what a check should say.
-    fn says(outcome: Outcome, fact: &str, hint: Option<&str>) -> Said {
-        (outcome, fact.to_owned(), hint.map(str::to_owned))
+    fn summary(outcome: Outcome, message: &str, hint: Option<&str>) -> CheckSummary {
+        (outcome, message.to_owned(), hint.map(str::to_owned))
     }
 
-    /// Returns why something was not read.
     fn forbidden() -> Trouble {
         Trouble::new(Reason::Forbidden, "`ci` may not").hint("grant it")
     }
 
     #[test]
-    fn it_is_free_where_nobody_or_the_followed_one_holds_it() {
+    fn passes_if_the_lock_is_free_or_held_by_the_followed_backup() {
         let idle = Holder::Idle;
         assert_eq!(lock(&Lock::None, Ok(&[]), None, &|_| Holder::Idle), None);
-        let free = says(Outcome::Passed, "no other backup holds the lock", None);
-        assert_eq!((of(&Lock::Absent, &idle), of(&by(""), &idle)), (free.clone(), free));
-        assert_eq!(of(&by("mine-u-1"), &idle), says(Outcome::Passed, "`mine` holds the lock itself", None));
+        let free = summary(Outcome::Passed, "no other backup holds the lock", None);
+        assert_eq!((run_check(&Lock::Absent, &idle), run_check(&held_by(""), &idle)), (free.clone(), free));
+        assert_eq!(
+            run_check(&held_by("mine-u-1"), &idle),
+            summary(Outcome::Passed, "`mine` holds the lock itself", None)
+        );
     }
 
     #[test]
-    fn one_that_gets_on_is_waited_for_and_one_that_does_not_is_ended() {
+    fn suggests_stopping_the_holder_only_if_it_is_stuck() {
         let held = "backup `old` on `minio-a` is Running and holds the backup lock, so a new backup has to wait";
-        assert_eq!(of(&by("old-u-1"), &Holder::Working), says(Outcome::Waiting, held, None));
+        assert_eq!(run_check(&held_by("old-u-1"), &Holder::Working), summary(Outcome::Waiting, held, None));
         let stuck = format!("{held}; you can end its Job, but never delete the backup");
-        let cure = r#"kubectl patch job xb-old -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
-        assert_eq!(of(&by("old-u-1"), &Holder::Stuck), says(Outcome::Waiting, &stuck, Some(cure)));
+        let stop_job = r#"kubectl patch job xb-old -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
+        assert_eq!(run_check(&held_by("old-u-1"), &Holder::Stuck), summary(Outcome::Waiting, &stuck, Some(stop_job)));
         let unread = format!("{held}; whether it makes progress is not known: `ci` may not");
         let holder = Holder::Unread(forbidden());
-        assert_eq!(of(&by("old-u-1"), &holder), says(Outcome::Waiting, &unread, Some("grant it")));
+        assert_eq!(run_check(&held_by("old-u-1"), &holder), summary(Outcome::Waiting, &unread, Some("grant it")));
     }
 
     #[test]
-    fn a_lock_that_leaked_is_freed_once_nothing_works_behind_it() {
+    fn suggests_releasing_a_leaked_lock_once_its_job_has_stopped() {
         let leaked = "backup `done` is Failed and still holds the backup lock";
-        let freed = says(Outcome::Failed, &format!("{leaked}, and nothing releases it"), Some(FREED));
-        assert_eq!(of(&by("done-u-1"), &Holder::Idle), freed);
-        let works = format!("{leaked}; its Job still runs: end it first, then release the lock");
-        let cure = r#"kubectl patch job xb-done -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
-        assert_eq!(of(&by("done-u-1"), &Holder::Working), says(Outcome::Failed, &works, Some(cure)));
+        let freed = summary(Outcome::Failed, &format!("{leaked}, and nothing releases it"), Some(RELEASE_COMMAND));
+        assert_eq!(run_check(&held_by("done-u-1"), &Holder::Idle), freed);
+        let still_running = format!("{leaked}; its Job still runs: end it first, then release the lock");
+        let stop_job = r#"kubectl patch job xb-done -n pxc --type merge -p '{"spec":{"activeDeadlineSeconds":1}}'"#;
+        assert_eq!(
+            run_check(&held_by("done-u-1"), &Holder::Working),
+            summary(Outcome::Failed, &still_running, Some(stop_job))
+        );
         let unread = format!("{leaked}; its Job was not read: `ci` may not");
         let holder = Holder::Unread(forbidden());
-        assert_eq!(of(&by("done-u-1"), &holder), says(Outcome::CannotTell, &unread, Some("grant it")));
+        assert_eq!(run_check(&held_by("done-u-1"), &holder), summary(Outcome::CannotTell, &unread, Some("grant it")));
         let leaked = "backup `good` is Succeeded and still holds the backup lock";
-        assert_eq!(of(&by("good-u-1"), &Holder::Working), says(Outcome::Waiting, leaked, Some(FREED)));
+        assert_eq!(
+            run_check(&held_by("good-u-1"), &Holder::Working),
+            summary(Outcome::Waiting, leaked, Some(RELEASE_COMMAND))
+        );
     }
 
     #[test]
-    fn nobody_is_gone_who_was_not_looked_for() {
+    fn reports_a_missing_holder_only_after_confirming_it() {
         let gone = "`other-u-9` holds the backup lock, but is not an existing backup";
-        assert_eq!(of(&by("other-u-9"), &Holder::Idle), says(Outcome::Failed, gone, Some(FREED)));
-        let gave = "`other-u-9` released the backup lock during the check";
-        assert_eq!(of(&by("other-u-9"), &Holder::Changed), says(Outcome::Waiting, gave, None));
+        assert_eq!(
+            run_check(&held_by("other-u-9"), &Holder::Idle),
+            summary(Outcome::Failed, gone, Some(RELEASE_COMMAND))
+        );
+        let released = "`other-u-9` released the backup lock during the check";
+        assert_eq!(run_check(&held_by("other-u-9"), &Holder::Changed), summary(Outcome::Waiting, released, None));
         let unread = "`other-u-9` is not an existing backup; the backup lock was not read: `ci` may not";
         let holder = Holder::Unread(forbidden());
-        assert_eq!(of(&by("other-u-9"), &holder), says(Outcome::CannotTell, unread, Some("grant it")));
-        let trouble = forbidden();
-        let unlisted = |given: &Lock| {
-            let check = lock(given, Err(&trouble), None, &|_| Holder::Idle).unwrap();
+        assert_eq!(run_check(&held_by("other-u-9"), &holder), summary(Outcome::CannotTell, unread, Some("grant it")));
+        let error = forbidden();
+        let unlisted = |state: &Lock| {
+            let check = lock(state, Err(&error), None, &|_| Holder::Idle).unwrap();
             (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
         };
         let unread = "`old-u-1` holds the backup lock; the list of backups was not read: `ci` may not";
-        assert_eq!(unlisted(&by("old-u-1")), says(Outcome::CannotTell, unread, Some("grant it")));
-        let free = says(Outcome::Passed, "no other backup holds the lock", None);
-        assert_eq!(unlisted(&by("")), free, "what nobody holds needs no list");
+        assert_eq!(unlisted(&held_by("old-u-1")), summary(Outcome::CannotTell, unread, Some("grant it")));
+        let free = summary(Outcome::Passed, "no other backup holds the lock", None);
+        assert_eq!(unlisted(&held_by("")), free, "a free lock needs no list of backups");
     }
 }

@@ -1,92 +1,96 @@
-//! First: whether the change is in the base. Told by what the base holds, so that a squashed or rebased change counts like a
-//! merged one, and one that somebody took back does not.
+//! The `merged` check: is the proposed change in the base branch?
+//!
+//! The state comes from the branch's content, so squash and rebase merges count and a reverted change does not.
 
 use super::verdict::{Check, CheckName};
-use crate::model::shell::quoted;
+use crate::suggestion::{Hint, SuggestedCommand};
 
-/// What Git says of a proposal; commits by their short ids.
+/// The state of a proposal in Git. All commit ids are abbreviated.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ProposalMerge
 pub struct Merged {
     pub base: String,
-    /// leeward's branch.
+    /// The branch that leeward created for the proposal.
     pub branch: String,
-    /// What became of it.
     pub state: MergedState,
 }
 
-/// What became of a proposal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MergedState {
-    /// It is in the base, and takes effect there.
+    /// The change is in the base branch and takes effect.
+    // RENAME: Active
     Stands {
-        /// The commit, where the history reaches back to it.
+        /// The proposal's commit, if the clone has it.
         commit: Option<String>,
-        /// The merge that brought it.
+        /// The merge commit, if there is one.
         merge: Option<String>,
     },
-    /// Its files are in the base, and nothing includes them.
+    /// The files are in the base branch, but no kustomization includes them.
     Inactive {
-        /// The kustomization that should.
+        /// The kustomization that should include them.
         kustomization: String,
-        /// The command that proposes it again.
-        again: String,
+        /// The command that proposes the change again.
+        repair: Hint,
     },
-    /// Its files are in the base, and it builds to something else.
+    /// The files are in the base branch, but the build does not have the change.
     WithoutEffect {
-        /// The folder of its files.
         folder: String,
-        /// What is not as its files say.
+        /// How the build differs from the incident's record.
+        // RENAME: reason
         why: String,
     },
-    /// It was in the base, and somebody took it out.
+    /// The change was merged and later removed.
+    // RENAME: Reverted
     TakenOut {
-        /// By which commit.
+        /// The commit that removed it.
         by: String,
-        /// Its first line.
+        /// The subject of that commit.
         summary: String,
     },
-    /// It waits on its branch.
+    /// The proposal is not merged yet.
     Open {
         /// The tip of the branch.
         tip: String,
     },
-    /// The history is cut off before an answer.
+    /// A shallow clone does not have enough history to tell.
+    // RENAME: ShallowHistory
     CutOff,
 }
 
-/// Returns whether the change is in the base.
-pub fn merged(merged: &Merged) -> Check {
-    let Merged { base, branch, state } = merged;
+// RENAME: check_merged
+pub fn merged(proposal: &Merged) -> Check {
+    let Merged { base, branch, state } = proposal;
     match state {
         MergedState::Stands { commit, merge } => {
-            let fact = match (commit, merge) {
+            let message = match (commit, merge) {
                 (Some(commit), Some(merge)) => format!("{commit} is in {base} (merge {merge})"),
                 (Some(commit), None) => format!("it is in {base} since {commit}"),
                 (None, Some(merge)) => format!("it is in {base} since merge {merge}"),
                 (None, None) => format!("it is in {base}; this clone does not have the commit that merged it"),
             };
-            Check::passed(CheckName::Merged, fact)
+            Check::passed(CheckName::Merged, message)
         }
-        MergedState::Inactive { kustomization, again } => {
-            let fact = format!("its files are in {base}, but `{kustomization}` no longer includes them");
-            Check::failed(CheckName::Merged, fact).hint(again.as_str())
+        MergedState::Inactive { kustomization, repair } => {
+            let message = format!("its files are in {base}, but `{kustomization}` no longer includes them");
+            Check::failed(CheckName::Merged, message).hint(repair)
         }
-        MergedState::WithoutEffect { folder, why } => {
-            let fact = format!("its files are in {base}, but {why}");
-            Check::failed(CheckName::Merged, fact).hint(format!("git log -p -- {}", quoted(folder)))
+        MergedState::WithoutEffect { folder, why: reason } => {
+            let message = format!("its files are in {base}, but {reason}");
+            Check::failed(CheckName::Merged, message)
+                .hint(SuggestedCommand::git("log").switch("-p").switch("--").operand(folder))
         }
         MergedState::TakenOut { by, summary } => {
-            let fact = format!("it was in {base}, but {by} `{summary}` removed it");
-            Check::failed(CheckName::Merged, fact).hint(format!("git show {by}"))
+            let message = format!("it was in {base}, but {by} `{summary}` removed it");
+            Check::failed(CheckName::Merged, message).hint(SuggestedCommand::git("show").operand(by))
         }
         MergedState::Open { tip } => {
-            let fact = format!("{tip} of `{branch}` is not in {base}, as of the last fetch");
-            Check::waiting(CheckName::Merged, fact).hint("merge its pull request, then: git fetch")
+            let message = format!("{tip} of `{branch}` is not in {base}, as of the last fetch");
+            Check::waiting(CheckName::Merged, message).hint("merge its pull request, then: git fetch")
         }
         MergedState::CutOff => Check::cannot_tell(
             CheckName::Merged,
             format!("this clone does not have enough history of {base} to find it"),
         )
-        .hint("git fetch --unshallow"),
+        .hint(SuggestedCommand::git("fetch").switch("--unshallow")),
     }
 }

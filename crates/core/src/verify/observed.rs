@@ -1,117 +1,120 @@
-//! Fourth: whether the operator went through the cluster as it is now. `observedGeneration` says so, which a loop that
-//! fails never moves; the messages of the status may be of an older error (docs/operator.md 12.26). A loop that panics writes it
-//! all the same (seen on 1.20.0): beside what is known to make it panic nothing is proven.
+//! The `observed` check: has the operator reconciled the current version of the cluster?
+//!
+//! A failed reconcile does not advance `observedGeneration`, while status messages may be stale (docs/operator.md 12.26).
+//! A reconcile that panics does advance it (seen on 1.20.0), so settings known to cause a panic make the check inconclusive.
 
 use jiff::Timestamp;
 
-use super::said::{self, condition};
+use super::object_status::{self, condition};
 use super::verdict::{Check, CheckName};
 use crate::model::cron::{Hazard, hazard};
 use crate::model::live::Trouble;
 use crate::model::observed::ClusterState;
-use crate::model::shell::kubectl;
+use crate::model::shell::kubectl_command;
 
-/// What the operator writes of a cluster that it does not take as it is. Its log says `wrong PXC options` before that, its
-/// status does not (seen on 1.20.0).
-const REFUSALS: [&str; 2] = ["validate cr:", "has unsupported type"];
+/// Parts of the status message for an invalid spec. The prefix `wrong PXC options` is only in the log (seen on 1.20.0).
+const VALIDATION_ERRORS: [&str; 2] = ["validate cr:", "has unsupported type"];
 
-/// What of the cluster the operator's part is told by.
 #[derive(Debug, Clone, Copy)]
+// RENAME: ObservedCheckInput
 pub struct Operated<'a> {
     pub cluster: &'a ClusterState,
-    /// The restores of the cluster that are not over: name and state; or why that is not known.
+    /// The name and state of each unfinished restore of the cluster.
     pub restores: Result<&'a [(String, String)], &'a Trouble>,
-    /// Since when Git has the change.
+    // RENAME: merged_at
     pub since: Option<Timestamp>,
-    /// Until when an error is taken for that of a collector that starts.
+    /// Until this time, an error state is attributed to a binlog collector that is still starting.
+    // RENAME: grace_until
     pub grace: Option<Timestamp>,
     pub now: Timestamp,
 }
 
-/// Returns whether the operator took the cluster.
-pub fn observed(seen: &Operated<'_>) -> Check {
-    let Operated { cluster, .. } = seen;
+// RENAME: check_observed
+pub fn observed(input: &Operated<'_>) -> Check {
+    let Operated { cluster, .. } = input;
     if let Some(since) = cluster.meta.deleted {
         return Check::failed(CheckName::Observed, format!("the cluster is being deleted since {since}"));
     }
-    if let Ok([(name, state), ..]) = seen.restores {
+    if let Ok([(name, state), ..]) = input.restores {
         let state = if state.is_empty() { "new" } else { state };
         return Check::waiting(CheckName::Observed, format!("restore `{name}` of the cluster is {state}"));
     }
     if cluster.is_paused {
-        let fact = "the cluster is paused (`spec.pause`), so no backup runs";
-        return Check::failed(CheckName::Observed, fact).hint("`spec.pause` in Git");
+        let message = "the cluster is paused (`spec.pause`), so no backup runs";
+        return Check::failed(CheckName::Observed, message).hint("`spec.pause` in Git");
     }
-    let generations = generations(cluster);
-    if let Some(why) = panics(cluster).filter(|_| cluster.is_observed()) {
-        let fact = format!("the operator crashes on {why}, although it reports {generations} and `{}`", cluster.state);
-        return Check::cannot_tell(CheckName::Observed, fact).hint("`spec.backup` in Git");
+    let generations = describe_generations(cluster);
+    if let Some(reason) = known_panic_cause(cluster).filter(|_| cluster.is_observed()) {
+        let message =
+            format!("the operator crashes on {reason}, although it reports {generations} and `{}`", cluster.state);
+        return Check::cannot_tell(CheckName::Observed, message).hint("`spec.backup` in Git");
     }
     if cluster.is_observed() && cluster.is_ready() {
-        return match seen.restores {
-            Err(trouble) => Check::unread(CheckName::Observed, "whether a restore runs", trouble),
-            Ok(_) => Check::passed(CheckName::Observed, format!("{}{generations}, cluster ready", version(cluster))),
+        return match input.restores {
+            Err(error) => Check::unread(CheckName::Observed, "whether a restore runs", error),
+            Ok(_) => {
+                Check::passed(CheckName::Observed, format!("{}{generations}, cluster ready", version_prefix(cluster)))
+            }
         };
     }
     let state = if cluster.state.is_empty() { "without a state" } else { &cluster.state };
-    let fact = format!("the cluster is {state}, {generations}");
+    let message = format!("the cluster is {state}, {generations}");
     if cluster.is_observed() && cluster.backs_up_unhealthy {
-        let fact = format!("{fact}; backups still run, because of `unsafeFlags.backupIfUnhealthy`");
-        return Check::passed(CheckName::Observed, fact);
+        let message = format!("{message}; backups still run, because of `unsafeFlags.backupIfUnhealthy`");
+        return Check::passed(CheckName::Observed, message);
     }
     if cluster.state == "error" {
-        return in_error(seen, &generations);
+        return check_error_state(input, &generations);
     }
-    Check::waiting(CheckName::Observed, fact)
+    Check::waiting(CheckName::Observed, message)
 }
 
-/// Returns what an error means: that of a collector that starts is waited for, one that is newer than the change is its
-/// own, any other may be over when the operator comes by again.
-fn in_error(seen: &Operated<'_>, generations: &str) -> Check {
-    let cluster = seen.cluster;
-    let messages: Vec<String> = cluster.messages.iter().map(|message| said::line(message)).collect();
-    let says = if messages.is_empty() { String::new() } else { format!(": {}", messages.join("; ")) };
-    if let Some(grace) = seen.grace.filter(|grace| seen.now < *grace) {
-        let fact = format!(
-            "the cluster is in error while the binlog collector starts, which may take until {}, {generations}{says}",
+/// Fails if the collector's grace period is over, or if a validation error appeared after the merge.
+/// Any other error may clear with the next reconcile, so the check keeps waiting.
+fn check_error_state(input: &Operated<'_>, generations: &str) -> Check {
+    let cluster = input.cluster;
+    let messages: Vec<String> = cluster.messages.iter().map(|message| object_status::quote_message(message)).collect();
+    let details = if messages.is_empty() { String::new() } else { format!(": {}", messages.join("; ")) };
+    if let Some(grace) = input.grace.filter(|grace| input.now < *grace) {
+        let message = format!(
+            "the cluster is in error while the binlog collector starts, which may take until {}, {generations}{details}",
             grace.strftime("%H:%M:%S")
         );
-        return Check::waiting(CheckName::Observed, fact);
+        return Check::waiting(CheckName::Observed, message);
     }
-    let fact = format!("the cluster is in error, {generations}{says}");
+    let message = format!("the cluster is in error, {generations}{details}");
     let since = condition(&cluster.value, "error").filter(|error| error.status == "True").and_then(|error| error.since);
-    let is_newer = since.zip(seen.since).is_some_and(|(since, change)| since >= change);
-    let is_refusal = messages.iter().any(|message| REFUSALS.iter().any(|refusal| message.contains(refusal)));
-    if seen.grace.is_some() || is_newer && is_refusal {
+    let is_newer = since.zip(input.since).is_some_and(|(since, change)| since >= change);
+    let is_validation_error =
+        messages.iter().any(|message| VALIDATION_ERRORS.iter().any(|phrase| message.contains(phrase)));
+    if input.grace.is_some() || is_newer && is_validation_error {
         let name = &cluster.meta.name;
         let namespace = cluster.meta.namespace.as_str();
-        let command = kubectl("describe", ("pxc", name, Some(namespace)));
-        return command.into_iter().fold(Check::failed(CheckName::Observed, fact), Check::hint);
+        let command = kubectl_command("describe", "pxc", name, Some(namespace));
+        return Check::failed(CheckName::Observed, message).optional_hint(command);
     }
-    Check::waiting(CheckName::Observed, fact)
+    Check::waiting(CheckName::Observed, message)
 }
 
-/// Returns what of the cluster makes the operator's reconcile panic, where anything known does.
-fn panics(cluster: &ClusterState) -> Option<String> {
+/// Names a setting that is known to make the operator panic.
+fn known_panic_cause(cluster: &ClusterState) -> Option<String> {
     let backup = cluster.backup().ok()?;
     let every = backup.schedules.iter().find(|schedule| hazard(&schedule.cron) == Some(Hazard::Every));
     let cron = every.map(|schedule| format!("`@every` of schedule `{}`", schedule.name));
     cron.or_else(|| backup.pitr.lacks_memory().then(|| "`pitr.resources` without memory".to_owned()))
 }
 
-/// Returns how far the operator is.
-fn generations(cluster: &ClusterState) -> String {
+fn describe_generations(cluster: &ClusterState) -> String {
     let observed = cluster.observed_generation;
-    let is = cluster.meta.generation;
+    let generation = cluster.meta.generation;
     if cluster.is_observed() {
         format!("observedGeneration {observed} = generation")
     } else {
-        format!("observedGeneration {observed}, generation {is}")
+        format!("observedGeneration {observed}, generation {generation}")
     }
 }
 
-/// Returns whose rules it follows, as the start of a sentence.
-fn version(cluster: &ClusterState) -> String {
+fn version_prefix(cluster: &ClusterState) -> String {
     if cluster.cr_version.is_empty() { String::new() } else { format!("crVersion {}, ", cluster.cr_version) }
 }
 
@@ -122,8 +125,8 @@ mod tests {
     use super::*;
     use crate::verify::Outcome;
 
-    /// Returns the check of a cluster that calls itself ready and observed, with a backup block.
-    fn of(backup: &Value) -> Check {
+    /// Checks a ready, reconciled cluster with the given `spec.backup`.
+    fn run_check(backup: &Value) -> Check {
         let cluster = ClusterState::read(&json!({
             "metadata": {"name": "c", "namespace": "n", "generation": 3}, "spec": {"backup": backup},
             "status": {"state": "ready", "observedGeneration": 3}
@@ -138,33 +141,33 @@ mod tests {
     }
 
     #[test]
-    fn ready_and_observed_prove_nothing_beside_what_the_operator_panics_on() {
+    fn is_inconclusive_if_a_setting_makes_the_operator_panic() {
         let schedule = |cron: &str| json!({"schedule": [{"name": "often", "schedule": cron, "storageName": "a"}]});
-        assert_eq!(of(&schedule("0 0 * * *")).outcome, Outcome::Passed);
-        let every = of(&schedule("@every 1h"));
-        let fact = "the operator crashes on `@every` of schedule `often`, although it reports observedGeneration 3 = generation and `ready`";
-        assert_eq!((every.outcome, every.fact.as_str()), (Outcome::CannotTell, fact));
+        assert_eq!(run_check(&schedule("0 0 * * *")).outcome, Outcome::Passed);
+        let every = run_check(&schedule("@every 1h"));
+        let message = "the operator crashes on `@every` of schedule `often`, although it reports observedGeneration 3 = generation and `ready`";
+        assert_eq!((every.outcome, every.fact.as_str()), (Outcome::CannotTell, message));
         let pitr =
             |is_on: bool, requests: &Value| json!({"pitr": {"enabled": is_on, "resources": {"requests": requests}}});
         let cpu = json!({"cpu": "1"});
-        assert_eq!(of(&pitr(true, &cpu)).outcome, Outcome::CannotTell);
-        assert_eq!(of(&pitr(false, &cpu)).outcome, Outcome::Passed);
-        assert_eq!(of(&pitr(true, &json!({"cpu": "1", "memory": "1Gi"}))).outcome, Outcome::Passed);
+        assert_eq!(run_check(&pitr(true, &cpu)).outcome, Outcome::CannotTell);
+        assert_eq!(run_check(&pitr(false, &cpu)).outcome, Outcome::Passed);
+        assert_eq!(run_check(&pitr(true, &json!({"cpu": "1", "memory": "1Gi"}))).outcome, Outcome::Passed);
     }
 
     #[test]
-    fn a_cluster_in_error_that_backs_up_all_the_same_is_no_obstacle() {
-        let of = |spec: Value| {
+    fn an_error_state_passes_if_unhealthy_backups_are_allowed() {
+        let run_check = |spec: Value| {
             let cluster = ClusterState::read(&json!({
                 "metadata": {"name": "c", "namespace": "n", "generation": 3}, "spec": spec,
                 "status": {"state": "error", "observedGeneration": 3}
             }));
-            let seen =
+            let input =
                 Operated { cluster: &cluster, restores: Ok(&[]), since: None, grace: None, now: Timestamp::UNIX_EPOCH };
-            observed(&seen).outcome
+            observed(&input).outcome
         };
-        assert_eq!(of(json!({})), Outcome::Waiting);
-        assert_eq!(of(json!({"unsafeFlags": {"backupIfUnhealthy": true}})), Outcome::Passed);
-        assert_eq!(of(json!({"allowUnsafeConfigurations": true})), Outcome::Passed);
+        assert_eq!(run_check(json!({})), Outcome::Waiting);
+        assert_eq!(run_check(json!({"unsafeFlags": {"backupIfUnhealthy": true}})), Outcome::Passed);
+        assert_eq!(run_check(json!({"allowUnsafeConfigurations": true})), Outcome::Passed);
     }
 }

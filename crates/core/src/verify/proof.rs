@@ -1,49 +1,56 @@
-//! Which backup proves a change: the one rule of status, verdict and stage resume. A test backup of leeward's says itself
-//! which change it was made for; of any other only its time tells, and that by two clocks: the API server's dated the
-//! backup, those who committed dated the change. Must never take one of before the change for its proof: a rotation keeps
-//! the storage, and every backup on it.
+//! Decides whether a backup proves that a change works. `status`, `verify` and the `resume` stage share this rule.
+//!
+//! The backup must be newer than the change, because a key rotation keeps the storage and all its old backups.
+//! A test backup has a label that names its change. For other backups, the creation time (by the API server's clock) is
+//! compared with the commit time (by the committer's clock).
 
 use jiff::Timestamp;
 
-use super::place::elsewhere;
+use super::location::elsewhere;
 use crate::model::backup::{Backup, Storage};
 use crate::model::observed::{BackupObject, BackupState};
 
-/// What a backup has to be to prove a change.
+/// The conditions under which a backup proves a change.
 #[derive(Debug, Clone, Copy)]
+// RENAME: ProofCriteria
 pub struct Proof<'a> {
     pub incident: &'a str,
     pub cluster: &'a str,
-    /// The storages of the target.
+    /// The storages on which a backup counts.
     pub storages: &'a [String],
-    /// Since when the target is as it is.
+    /// When the current version of the change was merged.
     pub since: Option<Timestamp>,
-    /// The digest of the change.
+    /// Identifies that version in the labels of test backups.
+    // RENAME: change_digest
     pub change: &'a str,
-    /// The backup block as Git has it.
+    /// The cluster's `spec.backup` in Git.
+    // RENAME: spec
     pub home: &'a Backup,
 }
 
 impl Proof<'_> {
-    /// Returns whether a backup is of the cluster and goes, or went, to the target.
+    /// Returns whether a backup belongs to the cluster and uses one of the storages.
+    // RENAME: is_on_target
     pub fn is_there(&self, backup: &BackupObject) -> bool {
         backup.cluster == self.cluster && self.storages.contains(&backup.storage)
     }
 
-    /// Returns whether a backup goes, or went, to the target since the change.
+    /// Returns whether a backup is on the target and was made with the change in place. It may still run or have failed.
     pub fn covers(&self, backup: &BackupObject) -> bool {
-        self.is_there(backup) && self.early(backup).is_none()
+        self.is_there(backup) && self.outdated_reason(backup).is_none()
     }
 
-    /// Returns whether a backup proves the target: it lies whole in its bucket, and stays there.
+    /// Returns whether a backup proves the change.
+    // RENAME: is_met_by
     pub fn is_given_by(&self, backup: &BackupObject) -> bool {
         self.fault(backup).is_none()
     }
 
-    /// Says why a backup does not prove the target, behind its name.
+    /// Explains why a backup does not prove the change, as a phrase that follows its name.
+    // RENAME: rejection_reason
     pub fn fault(&self, backup: &BackupObject) -> Option<String> {
-        if let Some(why) = self.stray(backup) {
-            return Some(why);
+        if let Some(reason) = self.stray(backup) {
+            return Some(reason);
         }
         if backup.state != BackupState::Succeeded {
             return Some(format!("is {}", backup.state));
@@ -60,16 +67,18 @@ impl Proof<'_> {
                 backup.destination
             ));
         }
-        misplaced(backup, storage)
+        location_problem(backup, storage)
     }
 
-    /// Returns whether a backup that succeeded lies elsewhere than Git says.
+    /// Returns whether a successful backup reports another location than Git declares.
     pub fn is_misplaced(&self, backup: &BackupObject) -> bool {
         let storage = self.home.storages.get(&backup.storage).filter(|storage| storage.kind() == "s3");
-        backup.state == BackupState::Succeeded && storage.is_some_and(|storage| misplaced(backup, storage).is_some())
+        backup.state == BackupState::Succeeded
+            && storage.is_some_and(|storage| location_problem(backup, storage).is_some())
     }
 
-    /// Says why a backup says nothing of this change, however it ends; behind its name.
+    /// Explains why a backup could not prove the change even if it succeeded, as a phrase that follows its name.
+    // RENAME: unrelated_reason
     pub fn stray(&self, backup: &BackupObject) -> Option<String> {
         if backup.cluster != self.cluster {
             return Some(format!("belongs to cluster `{}`", backup.cluster));
@@ -77,24 +86,28 @@ impl Proof<'_> {
         if !self.storages.contains(&backup.storage) {
             return Some(format!("went to `{}`, not to `{}`", backup.storage, self.storages.join("`, `")));
         }
-        self.early(backup)
+        self.outdated_reason(backup)
     }
 
-    /// Says why a backup is not one of this change: it was made for another, before it, or with other keys.
-    fn early(&self, backup: &BackupObject) -> Option<String> {
-        let secret = |secret: Option<&str>| secret.filter(|name| !name.is_empty()).map(str::to_owned);
-        let wanted = self.home.storages.get(&backup.storage).and_then(|storage| secret(storage.credentials_secret()));
-        let used = secret(backup.s3["credentialsSecret"].as_str());
-        if let (Some(used), Some(wanted)) = (used, wanted)
-            && used != wanted
+    /// Detects a backup that used another Secret, tested another version of the change, or predates it.
+    fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
+        let non_empty = |non_empty: Option<&str>| non_empty.filter(|name| !name.is_empty()).map(str::to_owned);
+        let expected =
+            self.home.storages.get(&backup.storage).and_then(|storage| non_empty(storage.credentials_secret()));
+        let used = non_empty(backup.s3["credentialsSecret"].as_str());
+        if let (Some(used), Some(expected)) = (used, expected)
+            && used != expected
         {
-            return Some(format!("used Secret `{used}`, not `{wanted}`"));
+            return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
-        if let Some(own) = backup.made_for.as_ref().filter(|own| own.incident == self.incident) {
+        if let Some(labels) = backup.made_for.as_ref().filter(|labels| labels.incident == self.incident) {
             let other = "belongs to an earlier state of the change, so it does not prove the current one";
-            return (own.change != self.change).then(|| other.to_owned());
+            return (labels.change != self.change).then(|| other.to_owned());
         }
-        let since = self.since.filter(|since| backup.meta.created.is_none_or(|created| created < *since))?;
+        let since = self.since?;
+        if backup.meta.created.is_some_and(|created| created >= since) {
+            return None;
+        }
         let created = backup.meta.created.map_or_else(|| "an unknown time".to_owned(), |created| created.to_string());
         Some(format!(
             "was made at {created} by the API server's clock, before the change at {since} by the clock of its commit"
@@ -102,8 +115,7 @@ impl Proof<'_> {
     }
 }
 
-/// Says why a backup lies elsewhere than on its storage on S3.
-fn misplaced(backup: &BackupObject, storage: &Storage) -> Option<String> {
+fn location_problem(backup: &BackupObject, storage: &Storage) -> Option<String> {
     elsewhere(&backup.destination, backup.endpoint(), storage)
 }
 
@@ -113,19 +125,18 @@ mod tests {
 
     use super::*;
 
-    /// Returns a backup block with one storage.
-    fn home() -> Backup {
+    fn spec() -> Backup {
         let s3 =
             json!({"bucket": "dr/c1", "endpointUrl": "https://minio.b.example:9000", "credentialsSecret": "b-keys"});
         Backup::read(&json!({"storages": {"b": {"type": "s3", "s3": s3}}})).unwrap()
     }
 
-    /// Returns why a backup, changed at a pointer, does not prove the target.
-    fn fault(pointer: &str, value: &Value) -> Option<String> {
+    /// Sets the field at `pointer` in an otherwise valid backup and returns why that backup is rejected.
+    fn rejection(pointer: &str, value: &Value) -> Option<String> {
         let storages = ["b".to_owned()];
-        let home = home();
+        let spec = spec();
         let since = "2026-11-22T10:00:00Z".parse().ok();
-        let proof = Proof { incident: "i", cluster: "c1", storages: &storages, since, change: "0a", home: &home };
+        let proof = Proof { incident: "i", cluster: "c1", storages: &storages, since, change: "0a", home: &spec };
         let mut backup = json!({
             "metadata": {"name": "x", "creationTimestamp": "2026-11-22T10:00:00Z", "labels": {}},
             "spec": {"pxcCluster": "c1", "storageName": "b"},
@@ -134,17 +145,18 @@ mod tests {
         });
         *backup.pointer_mut(pointer).unwrap() = value.clone();
         let backup = BackupObject::read(&backup);
-        let why = proof.fault(&backup);
-        assert_eq!(proof.is_given_by(&backup), why.is_none());
-        why
+        let reason = proof.fault(&backup);
+        assert_eq!(proof.is_given_by(&backup), reason.is_none());
+        reason
     }
 
     #[test]
-    fn only_a_whole_one_on_the_target_since_the_change_proves_it() {
-        assert_eq!(fault("/spec/pxcCluster", &json!("c1")), None);
-        let gone = json!({"creationTimestamp": "2026-11-22T10:00:00Z", "deletionTimestamp": "2026-11-22T11:00:00Z"});
-        for (pointer, value, why) in [
-            ("/metadata", gone, "is being deleted since 2026-11-22T11:00:00Z"),
+    fn requires_a_successful_backup_on_the_target() {
+        assert_eq!(rejection("/spec/pxcCluster", &json!("c1")), None);
+        let deleting =
+            json!({"creationTimestamp": "2026-11-22T10:00:00Z", "deletionTimestamp": "2026-11-22T11:00:00Z"});
+        for (pointer, value, reason) in [
+            ("/metadata", deleting, "is being deleted since 2026-11-22T11:00:00Z"),
             ("/spec/pxcCluster", json!("c2"), "belongs to cluster `c2`"),
             ("/spec/storageName", json!("a"), "went to `a`, not to `b`"),
             ("/status/state", json!("Running"), "is Running"),
@@ -165,29 +177,29 @@ mod tests {
             ),
             ("/status/s3/credentialsSecret", json!("a-keys"), "used Secret `a-keys`, not `b-keys`"),
         ] {
-            assert_eq!(fault(pointer, &value).as_deref(), Some(why), "{pointer} {value}");
+            assert_eq!(rejection(pointer, &value).as_deref(), Some(reason), "{pointer} {value}");
         }
     }
 
     #[test]
-    fn one_of_leewards_is_told_by_its_label_and_any_other_by_its_time() {
-        let made = |created: Value, incident: &str, change: &str| {
+    fn test_backups_are_matched_by_label_and_others_by_time() {
+        let rejection_for = |created: Value, incident: &str, change: &str| {
             let labels = json!({"leeward/incident": incident, "leeward/change": change});
-            fault("/metadata", &json!({"name": "x", "creationTimestamp": created, "labels": labels}))
+            rejection("/metadata", &json!({"name": "x", "creationTimestamp": created, "labels": labels}))
         };
         let before = json!("2026-11-22T09:59:59Z");
         let after = json!("2026-11-22T10:00:00Z");
         let other = "belongs to an earlier state of the change, so it does not prove the current one";
-        for at in [&before, &after, &Value::Null] {
-            assert_eq!(made(at.clone(), "i", "0a"), None, "{at}");
-            assert_eq!(made(at.clone(), "i", "0b").as_deref(), Some(other), "{at}");
+        for time in [&before, &after, &Value::Null] {
+            assert_eq!(rejection_for(time.clone(), "i", "0a"), None, "{time}");
+            assert_eq!(rejection_for(time.clone(), "i", "0b").as_deref(), Some(other), "{time}");
         }
-        let late = |at: &str| {
-            format!("was made at {at}, before the change at 2026-11-22T10:00:00Z by the clock of its commit")
+        let too_early = |time: &str| {
+            format!("was made at {time}, before the change at 2026-11-22T10:00:00Z by the clock of its commit")
         };
-        let foreign = made(before, "j", "0a");
-        assert_eq!(foreign, Some(late("2026-11-22T09:59:59Z by the API server's clock")));
-        assert_eq!(made(after, "j", "0a"), None);
-        assert_eq!(made(Value::Null, "j", "0a"), Some(late("an unknown time by the API server's clock")));
+        let other_incident = rejection_for(before, "j", "0a");
+        assert_eq!(other_incident, Some(too_early("2026-11-22T09:59:59Z by the API server's clock")));
+        assert_eq!(rejection_for(after, "j", "0a"), None);
+        assert_eq!(rejection_for(Value::Null, "j", "0a"), Some(too_early("an unknown time by the API server's clock")));
     }
 }

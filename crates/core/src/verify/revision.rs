@@ -1,18 +1,18 @@
-//! Revisions as controllers write them, and what Git says of each: whether it has the change.
+//! Parses the revision strings in the status of Flux and Argo CD objects.
 
-/// What Git says of a revision.
+/// Whether a commit contains the change that is being verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: ContainsChange
 pub enum Carries {
-    /// It has the change: the commit itself, a merge of it, or a later one that did not take it out.
+    /// It is the change itself, its merge, or a later commit that did not revert it.
     Yes,
-    /// It is here and has not.
     No,
-    /// It is not in this clone.
+    /// The commit is not in this clone.
     Unknown,
 }
 
-/// Returns the commit id in a revision: `main@sha1:<id>`, `sha1:<id>`, `main/<id>` or the bare id; `None` where it is no
-/// commit of Git, as the digest of an OCI artifact.
+/// Extracts the commit id from `main@sha1:<id>`, `sha1:<id>`, `main/<id>` or a bare id.
+/// Returns `None` for anything else, such as the digest of an OCI artifact.
 pub fn commit_id(revision: &str) -> Option<&str> {
     if revision.contains("sha256:") {
         return None;
@@ -22,8 +22,8 @@ pub fn commit_id(revision: &str) -> Option<&str> {
     (id.len() == 40 && id.chars().all(is_hex)).then_some(id)
 }
 
-/// Returns a revision as people read it: the id cut to seven digits.
-pub(super) fn shown(revision: &str) -> String {
+/// Shortens the commit id in a revision to seven digits.
+pub(super) fn abbreviate(revision: &str) -> String {
     match commit_id(revision) {
         Some(id) => revision.replace(id, &id[..7]),
         None => revision.chars().take(80).collect(),
@@ -40,7 +40,7 @@ mod tests {
         for text in [format!("main@sha1:{id}"), format!("sha1:{id}"), format!("feature/x/{id}"), id.to_owned()] {
             assert_eq!(commit_id(&text), Some(id), "{text}");
         }
-        assert_eq!(shown(&format!("main@sha1:{id}")), "main@sha1:77aa0e3");
+        assert_eq!(abbreviate(&format!("main@sha1:{id}")), "main@sha1:77aa0e3");
         let digest = format!("latest@sha256:{id}{}", "0".repeat(24));
         for text in [digest.as_str(), "main", "", "main@sha1:77aa0e3", "zz"] {
             assert_eq!(commit_id(text), None, "{text}");

@@ -1,90 +1,97 @@
-//! Fifth: whether the Secrets that the new storages name are there, with the keys that pods read. Nobody looks unless asked
-//! to; a backup that succeeded with them is as good an answer. Must never hold a value.
+//! The `secret` check: do the Secrets of the new storages exist, with the keys that backup pods need?
+//!
+//! Secrets are only read on request, and their values never reach this module. A successful backup also passes the check.
 
 use super::verdict::{Check, CheckName};
 use crate::model::live::Trouble;
-use crate::model::shell::operand;
+use crate::model::shell::kubectl_command;
+use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The keys that the operator reads (docs/operator.md 8).
+// RENAME: REQUIRED_SECRET_KEYS
 pub const KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
-/// A Secret that storages name.
+/// A Secret that a storage refers to.
 #[derive(Debug, Clone, PartialEq)]
+// RENAME: ObservedSecret
 pub struct SecretSeen {
     /// `namespace/name`.
     pub name: String,
-    /// What is known of it.
     pub state: SecretState,
 }
 
-/// What is known of a Secret.
 #[derive(Debug, Clone, PartialEq)]
 pub enum SecretState {
-    /// Nobody looked.
+    /// The user did not allow reading Secrets.
+    // RENAME: NotChecked
     NotAsked,
     Absent,
-    /// It was not read.
     Unread(Trouble),
-    /// It is there; its keys were not looked at.
+    /// The Secret exists. Only its metadata was read.
+    // RENAME: Exists
     There,
-    /// It is there, and these keys of those that pods read are missing or empty.
+    /// The Secret was read in full. Lists the required keys that are missing or empty, which may be none.
+    // RENAME: MissingKeys
     Lacks(Vec<String>),
 }
 
-/// Returns whether the Secrets are there; `None` where no storage names one. `proven` is a backup that succeeded with them.
-pub fn secret(secrets: &[SecretSeen], proven: Option<&str>) -> Option<Check> {
-    let is = |wanted: fn(&SecretState) -> bool| secrets.iter().find(|seen| wanted(&seen.state));
+/// Runs the check. Returns `None` if there are no Secrets. `successful_backup` names a backup that used them.
+// RENAME: check_secrets
+pub fn secret(secrets: &[SecretSeen], successful_backup: Option<&str>) -> Option<Check> {
     if secrets.is_empty() {
         return None;
     }
-    if let Some(seen) = is(|state| matches!(state, SecretState::Absent)) {
-        let fact = format!("Secret `{}` does not exist, so pods that need it do not start", seen.name);
-        return Some(absent(fact, &seen.name));
+    if let Some(failure) = find_failure(secrets) {
+        return Some(failure);
     }
-    if let Some((name, keys)) = secrets.iter().find_map(lacking) {
-        let fact = format!("Secret `{name}` lacks `{}`", keys.join("`, `"));
-        return Some(absent(fact, name));
+
+    let names = secrets.iter().map(|secret| format!("`{}`", secret.name)).collect::<Vec<_>>().join(", ");
+    if secrets.iter().any(|secret| matches!(secret.state, SecretState::NotAsked | SecretState::Unread(_))) {
+        return Some(check_unread(secrets, &names, successful_backup));
     }
-    let names = secrets.iter().map(|seen| format!("`{}`", seen.name)).collect::<Vec<_>>().join(", ");
-    let is_unknown = |seen: &&SecretSeen| matches!(seen.state, SecretState::NotAsked | SecretState::Unread(_));
-    if let (Some(backup), true) = (proven, secrets.iter().any(|seen| is_unknown(&seen))) {
-        return Some(Check::passed(CheckName::Secret, format!("backup `{backup}` succeeded with {names}")));
-    }
-    let unread = secrets.iter().find_map(|seen| match &seen.state {
-        SecretState::Unread(trouble) => Some((seen, trouble)),
-        _ => None,
-    });
-    if let Some((seen, trouble)) = unread {
-        return Some(Check::unread(CheckName::Secret, &format!("Secret `{}`", seen.name), trouble));
-    }
-    if is(|state| matches!(state, SecretState::NotAsked)).is_some() {
-        let fact = format!("not checked: {names}");
-        return Some(Check::cannot_tell(CheckName::Secret, fact).hint("--secrets metadata"));
-    }
-    let whole = secrets.iter().all(|seen| matches!(seen.state, SecretState::Lacks(_)));
-    let has = if whole { "with every key" } else { "there" };
-    let is = if secrets.len() == 1 { "is" } else { "are" };
-    let fact = if whole { format!("{names} {is} there {has}") } else { format!("{names} {is} {has}") };
-    Some(Check::passed(CheckName::Secret, fact))
+
+    let were_keys_checked = secrets.iter().all(|secret| matches!(secret.state, SecretState::Lacks(_)));
+    let detail = if were_keys_checked { " with every key" } else { "" };
+    let verb = if secrets.len() == 1 { "is" } else { "are" };
+    Some(Check::passed(CheckName::Secret, format!("{names} {verb} there{detail}")))
 }
 
-/// Says that a Secret is not there, or not whole.
-fn absent(fact: String, name: &str) -> Check {
-    origin(name).into_iter().fold(Check::failed(CheckName::Secret, fact), Check::hint)
-}
+/// Reports the first missing Secret, or else the first one that lacks a key.
+fn find_failure(secrets: &[SecretSeen]) -> Option<Check> {
+    let failed = |name: &str, problem: &str| {
+        Check::failed(CheckName::Secret, format!("Secret `{name}` {problem}")).optional_hint(show_sources_command(name))
+    };
 
-/// Returns a Secret that lacks keys.
-fn lacking(seen: &SecretSeen) -> Option<(&str, &[String])> {
-    match &seen.state {
-        SecretState::Lacks(keys) if !keys.is_empty() => Some((&seen.name, keys)),
-        _ => None,
+    if let Some(secret) = secrets.iter().find(|secret| secret.state == SecretState::Absent) {
+        return Some(failed(&secret.name, "does not exist, so pods that need it do not start"));
     }
+    for secret in secrets {
+        if let SecretState::Lacks(keys) = &secret.state
+            && !keys.is_empty()
+        {
+            return Some(failed(&secret.name, &format!("lacks `{}`", keys.join("`, `"))));
+        }
+    }
+    None
 }
 
-/// Returns the command that shows where a Secret should come from; none where its name would act.
-fn origin(name: &str) -> Option<String> {
-    let (namespace, name) = name.split_once('/')?;
-    Some(format!("kubectl get externalsecret,sealedsecret,secret {} -n {}", operand(name)?, operand(namespace)?))
+/// Handles Secrets of which at least one was not read. Only a successful backup can pass the check then.
+fn check_unread(secrets: &[SecretSeen], names: &str, successful_backup: Option<&str>) -> Check {
+    if let Some(backup) = successful_backup {
+        return Check::passed(CheckName::Secret, format!("backup `{backup}` succeeded with {names}"));
+    }
+    for secret in secrets {
+        if let SecretState::Unread(error) = &secret.state {
+            return Check::unread(CheckName::Secret, &format!("Secret `{}`", secret.name), error);
+        }
+    }
+    Check::cannot_tell(CheckName::Secret, format!("not checked: {names}")).hint(Hint::flag("--secrets", "metadata"))
+}
+
+/// Returns a command that shows the Secret and the objects that could generate it.
+fn show_sources_command(qualified_name: &str) -> Option<SuggestedCommand> {
+    let (namespace, name) = qualified_name.split_once('/')?;
+    kubectl_command("get", "externalsecret,sealedsecret,secret", name, Some(namespace))
 }
 
 #[cfg(test)]
@@ -93,39 +100,38 @@ mod tests {
     use crate::model::live::Reason;
     use crate::verify::Outcome;
 
-    /// Returns what the states of two Secrets come to.
-    fn of(states: [SecretState; 2], proven: Option<&str>) -> (Outcome, String) {
+    fn run_check(states: [SecretState; 2], proven: Option<&str>) -> (Outcome, String) {
         let names = ["pxc/keys", "pxc/ca"];
-        let seen = names.into_iter().zip(states).map(|(name, state)| SecretSeen { name: name.to_owned(), state });
-        let check = secret(&seen.collect::<Vec<_>>(), proven).unwrap();
+        let observed = names.into_iter().zip(states).map(|(name, state)| SecretSeen { name: name.to_owned(), state });
+        let check = secret(&observed.collect::<Vec<_>>(), proven).unwrap();
         (check.outcome, check.fact)
     }
 
     #[test]
-    fn what_nobody_looked_at_is_told_by_a_backup_that_succeeded_alone() {
+    fn unread_secrets_pass_only_after_a_successful_backup() {
         use SecretState::{Absent, Lacks, NotAsked, There};
-        let unasked = "not checked: `pxc/keys`, `pxc/ca`".to_owned();
-        assert_eq!(of([NotAsked, NotAsked], None), (Outcome::CannotTell, unasked));
+        let unchecked = "not checked: `pxc/keys`, `pxc/ca`".to_owned();
+        assert_eq!(run_check([NotAsked, NotAsked], None), (Outcome::CannotTell, unchecked));
         let proven = "backup `b1` succeeded with `pxc/keys`, `pxc/ca`".to_owned();
-        assert_eq!(of([NotAsked, NotAsked], Some("b1")), (Outcome::Passed, proven));
+        assert_eq!(run_check([NotAsked, NotAsked], Some("b1")), (Outcome::Passed, proven));
         let absent = "Secret `pxc/ca` does not exist, so pods that need it do not start".to_owned();
-        assert_eq!(of([There, Absent], Some("b1")), (Outcome::Failed, absent));
+        assert_eq!(run_check([There, Absent], Some("b1")), (Outcome::Failed, absent));
         let lacks = "Secret `pxc/keys` lacks `AWS_SECRET_ACCESS_KEY`".to_owned();
-        assert_eq!(of([Lacks(vec![KEYS[1].to_owned()]), There], None), (Outcome::Failed, lacks));
-        assert_eq!(of([There, There], None), (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned()));
-        let whole = "`pxc/keys`, `pxc/ca` are there with every key".to_owned();
-        assert_eq!(of([Lacks(Vec::new()), Lacks(Vec::new())], None), (Outcome::Passed, whole));
+        assert_eq!(run_check([Lacks(vec![KEYS[1].to_owned()]), There], None), (Outcome::Failed, lacks));
+        assert_eq!(run_check([There, There], None), (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned()));
+        let complete = "`pxc/keys`, `pxc/ca` are there with every key".to_owned();
+        assert_eq!(run_check([Lacks(Vec::new()), Lacks(Vec::new())], None), (Outcome::Passed, complete));
         assert_eq!(secret(&[], None), None);
     }
 
     #[test]
-    fn a_right_that_is_missing_is_named() {
-        let trouble = Trouble::new(Reason::Forbidden, "user `ci` may not `get` `secrets` in namespace `pxc`")
+    fn names_the_missing_permission() {
+        let error = Trouble::new(Reason::Forbidden, "user `ci` may not `get` `secrets` in namespace `pxc`")
             .hint("grant verb `get` on `secrets` in namespace `pxc`");
-        let seen = SecretSeen { name: "pxc/keys".to_owned(), state: SecretState::Unread(trouble) };
-        let check = secret(&[seen], None).unwrap();
-        let fact = "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
-        assert_eq!((check.outcome, check.fact.as_str()), (Outcome::CannotTell, fact));
+        let observed = SecretSeen { name: "pxc/keys".to_owned(), state: SecretState::Unread(error) };
+        let check = secret(&[observed], None).unwrap();
+        let message = "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
+        assert_eq!((check.outcome, check.fact.as_str()), (Outcome::CannotTell, message));
         assert_eq!(check.hint_text().as_deref(), Some("grant verb `get` on `secrets` in namespace `pxc`"));
     }
 }

@@ -1,5 +1,4 @@
-//! Checks and what they add up to. Every check says one of four things; only one of them is good.
-//! Must never take what nobody knows for a failure, nor what has not come yet.
+//! The result of each check of `verify`, and the overall verdict.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -7,29 +6,29 @@ use serde::{Deserialize, Serialize};
 use crate::model::live::Trouble;
 use crate::suggestion::Hint;
 
-/// The checks, in the order in which they come.
+/// The checks, in the order in which they run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckName {
-    /// The change is in the base.
+    /// The change is in the base branch.
     Merged,
-    /// The controller applied a revision that has it.
+    /// Flux or Argo CD applied a revision that contains the change.
     Applied,
-    /// The live cluster holds every field that Git says.
+    /// The live cluster has every backup setting that Git declares.
     Intended,
-    /// The operator took it.
+    /// The operator reconciled the cluster.
     Observed,
-    /// The Secrets that the storages name are there.
+    /// The Secrets of the storages exist.
     Secret,
     /// No other backup holds the lock that a new one needs.
     Lock,
-    /// Point-in-time recovery runs, or is gone, as planned.
+    /// The binlog collector is running or removed, as planned.
     Collector,
     /// A backup succeeded on the new target.
     Backup,
-    /// It says that it lies where Git says.
+    /// The backup reports the location that Git declares.
     Place,
-    /// Its bytes are there.
+    /// The backup's files are in the bucket.
     Objects,
 }
 
@@ -38,22 +37,22 @@ words! { CheckName:
     Collector "collector", Backup "backup", Place "place", Objects "objects"
 }
 
-/// What a check says.
+/// The outcome of a check, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Outcome {
-    /// It holds.
+    /// The condition is met.
     Passed,
-    /// Nobody can tell; the fact says which right or which API is missing.
+    /// The check is inconclusive, for example because a permission or an API is missing.
     CannotTell,
-    /// It has not come about yet, and still may.
+    /// The condition is not met yet, but may be later.
     Waiting,
-    /// It does not hold, and will not without somebody's doing.
+    /// The condition will not be met without intervention.
     Failed,
 }
 
 impl Outcome {
-    /// Returns the exit code of docs/architecture.md "Errors": what was waited for in vain counts like a failure.
+    /// Returns the exit code (docs/architecture.md, "Errors"). A check that is still waiting counts as a failure.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Passed => 0,
@@ -65,16 +64,18 @@ impl Outcome {
 
 words!(Outcome: Passed "passed", CannotTell "cannot tell", Waiting "waiting", Failed "failed");
 
-/// One check and what it says.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Check {
-    /// Which.
+    /// The check that ran.
     pub name: CheckName,
-    /// What it says.
+    /// Its outcome.
     pub outcome: Outcome,
-    /// The fact it rests on: lower case, the thing in backticks.
+    /// The observation that led to the outcome.
+    #[serde(rename = "fact")]
+    // RENAME: message
     pub fact: String,
-    /// A command or a field that mends it, or that lets it be told.
+    /// A command, flag or field that fixes the problem or makes the check conclusive.
     pub hint: Option<Hint>,
 }
 
@@ -84,65 +85,69 @@ impl Check {
         self.hint.as_ref().map(Hint::to_string)
     }
 
-    /// Returns a check that holds.
-    pub fn passed(name: CheckName, fact: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Passed, fact: fact.into(), hint: None }
+    pub fn passed(name: CheckName, message: impl Into<String>) -> Self {
+        Self { name, outcome: Outcome::Passed, fact: message.into(), hint: None }
     }
 
-    /// Returns a check that does not hold.
-    pub fn failed(name: CheckName, fact: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Failed, fact: fact.into(), hint: None }
+    pub fn failed(name: CheckName, message: impl Into<String>) -> Self {
+        Self { name, outcome: Outcome::Failed, fact: message.into(), hint: None }
     }
 
-    /// Returns a check that still may come to hold.
-    pub fn waiting(name: CheckName, fact: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Waiting, fact: fact.into(), hint: None }
+    pub fn waiting(name: CheckName, message: impl Into<String>) -> Self {
+        Self { name, outcome: Outcome::Waiting, fact: message.into(), hint: None }
     }
 
-    /// Returns a check of which nobody knows.
-    pub fn cannot_tell(name: CheckName, fact: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::CannotTell, fact: fact.into(), hint: None }
+    pub fn cannot_tell(name: CheckName, message: impl Into<String>) -> Self {
+        Self { name, outcome: Outcome::CannotTell, fact: message.into(), hint: None }
     }
 
-    /// Returns a check that rests on a read which failed.
-    pub fn unread(name: CheckName, what: &str, trouble: &Trouble) -> Self {
-        Self { hint: trouble.hint.clone(), ..Self::cannot_tell(name, format!("{what} was not read: {}", trouble.fact)) }
+    /// Returns an inconclusive check for a failed read of `subject`.
+    pub fn unread(name: CheckName, subject: &str, error: &Trouble) -> Self {
+        Self { hint: error.hint.clone(), ..Self::cannot_tell(name, format!("{subject} was not read: {}", error.fact)) }
     }
 
-    /// Returns the check with what mends it.
     #[must_use]
     pub fn hint(mut self, hint: impl Into<Hint>) -> Self {
         self.hint = Some(hint.into());
         self
     }
+
+    /// Sets the hint if one is given, and otherwise keeps the current one.
+    #[must_use]
+    pub fn optional_hint(self, hint: Option<impl Into<Hint>>) -> Self {
+        match hint {
+            Some(hint) => self.hint(hint),
+            None => self,
+        }
+    }
 }
 
-/// What all checks come to.
+/// The results of all checks for one cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verdict {
-    /// The checks, in their order; those that rest on one that failed or waits are left out.
+    /// In the order in which they ran. A check is omitted if it depends on one that failed or is waiting.
     pub checks: Vec<Check>,
 }
 
 impl Verdict {
-    /// Adds a check; returns whether those that rest on it can say anything.
+    /// Adds a check and returns whether the checks that depend on it can run.
     pub fn add(&mut self, check: Check) -> bool {
-        let goes_on = matches!(check.outcome, Outcome::Passed | Outcome::CannotTell);
+        let can_continue = matches!(check.outcome, Outcome::Passed | Outcome::CannotTell);
         self.checks.push(check);
-        goes_on
+        can_continue
     }
 
-    /// Returns whether every check so far lets the next ones speak.
+    /// Returns whether no check so far has failed or is waiting.
+    // RENAME: can_continue
     pub fn goes_on(&self) -> bool {
         self.outcome() <= Outcome::CannotTell
     }
 
-    /// Returns what the checks come to: the worst of them; none at all is nothing known.
+    /// Returns the worst outcome. A verdict without checks is inconclusive.
     pub fn outcome(&self) -> Outcome {
         self.checks.iter().map(|check| check.outcome).max().unwrap_or(Outcome::CannotTell)
     }
 
-    /// Returns a check by its name.
     pub fn check(&self, name: CheckName) -> Option<&Check> {
         self.checks.iter().find(|check| check.name == name)
     }
@@ -155,15 +160,15 @@ mod tests {
 
     #[test]
     fn the_worst_check_is_the_verdict_and_the_exit_code() {
-        let of = |outcomes: &[Outcome]| {
+        let combine = |outcomes: &[Outcome]| {
             let check = |outcome: &Outcome| Check { outcome: *outcome, ..Check::passed(CheckName::Merged, "x") };
             let outcome = Verdict { checks: outcomes.iter().map(check).collect() }.outcome();
             (outcome, outcome.exit_code())
         };
-        assert_eq!(of(&[Passed, Passed]), (Passed, 0));
-        assert_eq!(of(&[Passed, CannotTell, Passed]), (CannotTell, 4));
-        assert_eq!(of(&[CannotTell, Waiting]), (Waiting, 1));
-        assert_eq!(of(&[Waiting, Failed, CannotTell]), (Failed, 1));
-        assert_eq!(of(&[]), (CannotTell, 4));
+        assert_eq!(combine(&[Passed, Passed]), (Passed, 0));
+        assert_eq!(combine(&[Passed, CannotTell, Passed]), (CannotTell, 4));
+        assert_eq!(combine(&[CannotTell, Waiting]), (Waiting, 1));
+        assert_eq!(combine(&[Waiting, Failed, CannotTell]), (Failed, 1));
+        assert_eq!(combine(&[]), (CannotTell, 4));
     }
 }

@@ -1,0 +1,102 @@
+//! Describes the harm done when a stage of an incident is reverted in Git by hand (docs/operator.md 5 and 9).
+//!
+//! The description is based on the current spec, so a cluster that has since moved to a third storage gets no warning.
+
+use crate::model::backup::Backup;
+use crate::model::incident::{Action, Incident, Stage};
+
+/// Returns the harmful effects of a revert, if there are any.
+///
+/// `incident` is the record before the revert, and `spec` is `spec.backup` after it.
+/// `has_earlier_stage` says whether an earlier stage of the incident is still in Git.
+// RENAME: describe_revert_effects
+pub fn undone(incident: &Incident, spec: &Backup, has_earlier_stage: bool) -> Option<String> {
+    let effects = [
+        schedule_effect(incident, spec),
+        pitr_effect(incident, spec, has_earlier_stage),
+        credentials_effect(incident, spec),
+    ];
+    let effects: Vec<String> = effects.into_iter().flatten().collect();
+    (!effects.is_empty()).then(|| effects.join("; "))
+}
+
+/// Names the schedules that write to the original storage again.
+fn schedule_effect(incident: &Incident, spec: &Backup) -> Option<String> {
+    let is_original_storage = |storage: &String| incident.has_moved() && incident.from.storages.contains(storage);
+    let reverted: Vec<_> = spec.schedules.iter().filter(|schedule| is_original_storage(&schedule.storage)).collect();
+    let names: Vec<&str> = reverted.iter().map(|schedule| schedule.name.as_str()).collect();
+    let failed = if incident.action.is_outage() { ", which failed" } else { "" };
+    Some(format!("`{}` back up to `{}` again{failed}", names.join("`, `"), reverted.first()?.storage))
+}
+
+/// Disabled PITR is only blamed on the revert if an earlier stage remains. Otherwise a user turned it off.
+fn pitr_effect(incident: &Incident, spec: &Backup, has_earlier_stage: bool) -> Option<String> {
+    let was_on = incident.pitr.was_enabled && (incident.has_moved() || incident.action == Action::Rotate);
+    match spec.pitr_on().filter(|_| was_on) {
+        None if was_on && has_earlier_stage && incident.stage == Stage::Resume => {
+            Some("point-in-time recovery is off, so nothing after the last full backup can be restored".to_owned())
+        }
+        Some(storage)
+            if incident.action != Action::Rotate && incident.from.storages.iter().any(|from| from == storage) =>
+        {
+            let event = if incident.action.is_outage() { "outage" } else { "move" };
+            Some(format!(
+                "point-in-time recovery goes back to `{storage}`: its binlogs end at the {event}, and no backup starts on \
+                 any storage while it does not answer"
+            ))
+        }
+        _ => None,
+    }
+}
+
+/// Names a storage that uses its old Secret again.
+fn credentials_effect(incident: &Incident, spec: &Backup) -> Option<String> {
+    let new_secret = Some(&incident.to.target).filter(|name| incident.has_new_keys() && !name.is_empty())?;
+    let mut rotated = incident.from.storages.iter().filter_map(|name| spec.storages.get(name));
+    let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret.as_str()))?;
+    let secret = old.credentials_secret().unwrap_or_default();
+    Some(format!("`{}` uses Secret `{secret}` again, not `{new_secret}`", old.name))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn effects_of(action: &str, stage: &str, storage: &str, pitr: &Value) -> Option<String> {
+        let incident = json!({
+            "apiVersion": "leeward/v1", "kind": "Incident", "id": "minio-a-1122", "stage": stage, "action": action,
+            "cause": {"name": "", "reason": ""}, "opened_at": "2026-11-22T10:00:00Z",
+            "cluster": {"root": "a", "namespace": "pxc", "name": "cluster1", "crVersion": ""},
+            "from": {"storages": ["minio-a", "minio-a-binlogs"], "endpoint": "minio.a.example:9000"},
+            "to": {"target": "new", "storages": ["new"], "binlogs": "new-binlogs"}, "schedules": [],
+            "pitr": {"was_enabled": true, "storage_was": "minio-a-binlogs"}, "confirmed_backup": null,
+        });
+        let keys = json!({"type": "s3", "s3": {"credentialsSecret": "old"}});
+        let schedules =
+            ["daily", "weekly"].map(|name| json!({"name": name, "schedule": "0 0 * * *", "storageName": storage}));
+        let spec = json!({"schedule": schedules, "pitr": pitr, "storages": {"minio-a": keys, "new": {"type": "s3"}}});
+        undone(&serde_json::from_value(incident).unwrap(), &Backup::read(&spec).unwrap(), true)
+    }
+
+    #[test]
+    fn describes_what_returns_to_the_original_storage() {
+        let off = json!({"enabled": false});
+        let on = json!({"enabled": true, "storageName": "minio-a-binlogs"});
+        let all = "`daily`, `weekly` back up to `minio-a` again, which failed; point-in-time recovery goes back to \
+                   `minio-a-binlogs`: its binlogs end at the outage, and no backup starts on any storage while it does \
+                   not answer";
+        assert_eq!(effects_of("failover", "protect", "minio-a", &on).as_deref(), Some(all));
+        let moved = effects_of("move", "resume", "minio-a", &on).unwrap();
+        assert!(moved.starts_with("`daily`, `weekly` back up to `minio-a` again; "), "{moved}");
+        assert!(moved.contains("its binlogs end at the move"), "{moved}");
+        // The first stage of a move only adds a storage.
+        assert_eq!(effects_of("move", "protect", "minio-a", &on), None);
+        let stopped = "point-in-time recovery is off, so nothing after the last full backup can be restored";
+        assert_eq!(effects_of("failover", "resume", "new", &off).as_deref(), Some(stopped));
+        assert_eq!(effects_of("failover", "protect", "new", &off), None);
+        let keys = effects_of("rotate", "protect", "minio-a", &off).unwrap();
+        assert_eq!(keys, "`minio-a` uses Secret `old` again, not `new`");
+    }
+}

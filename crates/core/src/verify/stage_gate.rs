@@ -1,0 +1,84 @@
+//! Decides whether a verdict, fresh or saved, allows the next stage of an incident.
+//!
+//! No check may have failed or be waiting, and the checks in [`MUST_PASS`] must have passed. The others may be
+//! inconclusive, for example because of a missing permission.
+
+use super::verdict::{CheckName, Outcome, Verdict};
+
+/// The checks that establish a backup in the right location. `Intended` makes up for an inconclusive `Applied`.
+/// The remaining checks concern point-in-time recovery or are implied by a successful backup.
+const MUST_PASS: [CheckName; 5] =
+    [CheckName::Merged, CheckName::Intended, CheckName::Observed, CheckName::Backup, CheckName::Place];
+
+/// A check that blocks the next stage.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: BlockingCheck
+pub enum MissingCheck {
+    /// The verdict does not include this check.
+    Missing(CheckName),
+    // RENAME: NotPassed
+    Says(CheckName, Outcome),
+}
+
+/// Returns the first check that blocks the next stage, if any.
+// RENAME: find_blocking_check
+pub fn missing_for_resume(checks: &[(CheckName, Outcome)]) -> Option<MissingCheck> {
+    for &(name, outcome) in checks {
+        if matches!(outcome, Outcome::Failed | Outcome::Waiting) {
+            return Some(MissingCheck::Says(name, outcome));
+        }
+    }
+
+    let outcome_of = |name| checks.iter().find(|(other, _)| *other == name).map(|(_, outcome)| *outcome);
+    for name in MUST_PASS {
+        match outcome_of(name) {
+            Some(Outcome::Passed) => {}
+            Some(outcome) => return Some(MissingCheck::Says(name, outcome)),
+            None => return Some(MissingCheck::Missing(name)),
+        }
+    }
+
+    // `Applied` may be inconclusive, but it must have run.
+    match outcome_of(CheckName::Applied) {
+        Some(_) => None,
+        None => Some(MissingCheck::Missing(CheckName::Applied)),
+    }
+}
+
+impl Verdict {
+    // RENAME: allows_next_stage
+    pub fn is_enough(&self) -> bool {
+        let checks: Vec<(CheckName, Outcome)> = self.checks.iter().map(|check| (check.name, check.outcome)).collect();
+        missing_for_resume(&checks).is_none()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::CheckName::{Applied, Backup, Collector, Intended, Lock, Merged, Objects, Observed, Place, Secret};
+    use super::Outcome::{CannotTell, Failed, Passed, Waiting};
+    use super::*;
+
+    const ALL: [CheckName; 10] = [Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Place, Objects];
+
+    /// Returns the blocking check if `name` has `outcome` and all other checks passed.
+    fn blocker_if(name: CheckName, outcome: Outcome) -> Option<MissingCheck> {
+        let with_outcome = |other: &CheckName| (*other, if *other == name { outcome } else { Passed });
+        missing_for_resume(&ALL.iter().map(with_outcome).collect::<Vec<_>>())
+    }
+
+    #[test]
+    fn required_checks_must_pass_and_no_check_may_fail_or_wait() {
+        for name in ALL {
+            assert_eq!(blocker_if(name, Passed), None);
+            for outcome in [Waiting, Failed] {
+                assert_eq!(blocker_if(name, outcome), Some(MissingCheck::Says(name, outcome)));
+            }
+            let expected = MUST_PASS.contains(&name).then_some(MissingCheck::Says(name, CannotTell));
+            assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.word());
+            let rest: Vec<_> = ALL.iter().filter(|other| **other != name).map(|other| (*other, Passed)).collect();
+            let is_needed = MUST_PASS.contains(&name) || name == Applied;
+            assert_eq!(missing_for_resume(&rest), is_needed.then_some(MissingCheck::Missing(name)), "{}", name.word());
+        }
+    }
+}

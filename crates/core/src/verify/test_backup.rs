@@ -1,0 +1,193 @@
+//! Chooses the backup that `verify` follows, and builds the manifest of a test backup.
+//!
+//! Test backups are labelled, so a rerun finds them again regardless of clock skew. A new one is needed if the last one
+//! failed or tested an earlier version of the change. It is only created once no other is in progress.
+//! Backups on other storages than the new ones are never chosen.
+
+use serde_json::{Value, json};
+
+use super::proof::Proof;
+use crate::model::incident::Stage;
+use crate::model::object::{ObjectId, PXC_GROUP};
+use crate::model::observed::{BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL};
+use crate::model::version::{Quirk, Rules};
+
+const KIND: &str = "PerconaXtraDBClusterBackup";
+const STAGE_LABEL: &str = "leeward/stage";
+/// How long the operator may take to start the backup.
+const STARTING_DEADLINE_SECONDS: u64 = 300;
+/// How long the Job may wait for the cluster to become ready.
+const SUSPENDED_DEADLINE_SECONDS: u64 = 1200;
+/// How long the pod may take to start. The operator counts from the Job's creation, so this includes a suspension.
+const RUNNING_DEADLINE_SECONDS: u64 = SUSPENDED_DEADLINE_SECONDS + 600;
+/// How long the whole Job may take.
+const ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
+
+/// The settings for the test backups of one stage and cluster.
+#[derive(Debug, Clone, Copy)]
+// RENAME: TestBackup
+pub struct Attempt<'a> {
+    pub stage: Stage,
+    pub namespace: &'a str,
+    // RENAME: criteria
+    pub proof: Proof<'a>,
+    /// The storage that a new backup goes to.
+    pub storage: &'a str,
+    /// The behaviour of the cluster's operator version.
+    pub rules: Rules,
+}
+
+/// The backup to follow or create, by name.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: BackupChoice
+pub enum Choice {
+    Follow(String),
+    /// `earlier` still tests an earlier version of the change. Create `next` after it has finished.
+    Await {
+        earlier: String,
+        next: String,
+    },
+    // RENAME: Create
+    Make(String),
+    /// No suitable backup exists, and creating one is not allowed.
+    None,
+}
+
+/// Whether a test backup may be created (`--test-backup`).
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: BackupCreation
+pub enum Making {
+    // RENAME: Allowed
+    Asked,
+    // RENAME: NotAllowed
+    NotAsked,
+}
+
+impl Attempt<'_> {
+    /// Chooses among `backups`, which must be all Backup objects of the namespace.
+    pub fn choose(&self, backups: &[Value], creation: Making) -> Choice {
+        let tests = self.existing_tests(backups);
+        let current_tests: Vec<&BackupObject> = tests.iter().filter(|backup| self.proof.covers(backup)).collect();
+        let latest = current_tests.first().copied();
+        let name = |backup: &BackupObject| backup.meta.name.clone();
+
+        if let Some(latest) = latest
+            && self.can_prove_change(latest)
+        {
+            return Choice::Follow(name(latest));
+        }
+        if let Some(running) = current_tests.iter().find(|backup| is_in_progress(backup)) {
+            return Choice::Follow(name(running));
+        }
+
+        if creation == Making::Asked {
+            let next = self.next_name(backups);
+            return match tests.iter().find(|backup| is_in_progress(backup)) {
+                Some(earlier) => Choice::Await { earlier: name(earlier), next },
+                None => Choice::Make(next),
+            };
+        }
+
+        // Report the unsuccessful test, unless it is being deleted and another backup can take its place.
+        match latest {
+            Some(latest) if latest.meta.deleted.is_none() => Choice::Follow(name(latest)),
+            _ => self.best_existing_backup(backups).or(latest.map(name)).map_or(Choice::None, Choice::Follow),
+        }
+    }
+
+    /// Returns this stage's test backups of the cluster on the new storages, newest first.
+    fn existing_tests(&self, backups: &[Value]) -> Vec<BackupObject> {
+        let mut tests: Vec<&Value> = backups
+            .iter()
+            .filter(|object| self.sequence_number(object).is_some() && self.has_matching_labels(object))
+            .collect();
+        tests.sort_by_key(|object| self.sequence_number(object));
+        tests.into_iter().rev().map(BackupObject::read).filter(|backup| self.proof.is_there(backup)).collect()
+    }
+
+    /// Returns an unused name. Other stages and clusters count too, because names are unique within a namespace.
+    fn next_name(&self, backups: &[Value]) -> String {
+        let highest = backups.iter().filter_map(|object| self.sequence_number(object)).max();
+        self.name(highest.unwrap_or(0).saturating_add(1))
+    }
+
+    /// Returns whether a backup succeeded in the right location, or still may.
+    fn can_prove_change(&self, backup: &BackupObject) -> bool {
+        let is_unusable = backup.state == BackupState::Failed || backup.meta.deleted.is_some();
+        !is_unusable && !self.proof.is_misplaced(backup)
+    }
+
+    /// Returns `N` if the backup is named `leeward-INCIDENT-N`.
+    fn sequence_number(&self, object: &Value) -> Option<u32> {
+        let name = object["metadata"]["name"].as_str()?;
+        name.strip_prefix(&self.name_prefix())?.parse().ok()
+    }
+
+    fn has_matching_labels(&self, object: &Value) -> bool {
+        let labels = &object["metadata"]["labels"];
+        labels[INCIDENT_LABEL] == self.proof.incident && labels[STAGE_LABEL] == self.stage.word()
+    }
+
+    /// Returns the newest backup on the new storages since the change, such as a scheduled one. Finished ones win.
+    fn best_existing_backup(&self, backups: &[Value]) -> Option<String> {
+        let parsed = backups.iter().map(BackupObject::read);
+        let is_candidate = |backup: &BackupObject| backup.meta.deleted.is_none() && self.proof.covers(backup);
+        let best = parsed.filter(is_candidate).max_by_key(|backup| (backup.state.is_over(), backup.meta.created));
+        best.map(|backup| backup.meta.name)
+    }
+
+    fn name(&self, number: u32) -> String {
+        format!("{}{number}", self.name_prefix())
+    }
+
+    fn name_prefix(&self) -> String {
+        // Old operators truncate Job names. If that cut off the number, two backups would share one Job.
+        let shortened = self.proof.incident.get(..18).filter(|_| self.rules.has(Quirk::CutsJobNames));
+        format!("leeward-{}-", shortened.unwrap_or(self.proof.incident))
+    }
+
+    /// Returns the id and manifest of a test backup.
+    ///
+    /// It has no finalizer, so deleting it keeps the data. Its annotations stop Flux and Argo CD from pruning it.
+    // RENAME: manifest
+    pub fn object(&self, name: &str) -> (ObjectId, Value) {
+        let mut spec = json!({"pxcCluster": self.proof.cluster, "storageName": self.storage});
+        let deadlines = [
+            ("startingDeadlineSeconds", STARTING_DEADLINE_SECONDS),
+            ("suspendedDeadlineSeconds", SUSPENDED_DEADLINE_SECONDS),
+            ("runningDeadlineSeconds", RUNNING_DEADLINE_SECONDS),
+            ("activeDeadlineSeconds", ACTIVE_DEADLINE_SECONDS),
+        ];
+        for (field, seconds) in deadlines.into_iter().filter(|(field, _)| self.rules.honours(field)) {
+            spec[field] = seconds.into();
+        }
+        let id = ObjectId::namespaced(PXC_GROUP, "v1", KIND, self.namespace, name);
+        let object = json!({
+            "apiVersion": id.api_version(),
+            "kind": KIND,
+            "metadata": {
+                "name": name,
+                "namespace": self.namespace,
+                "labels": {
+                    INCIDENT_LABEL: self.proof.incident,
+                    STAGE_LABEL: self.stage.word(),
+                    CHANGE_LABEL: self.proof.change,
+                },
+                "annotations": {
+                    "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
+                    "argocd.argoproj.io/sync-options": "Prune=false",
+                    "kustomize.toolkit.fluxcd.io/prune": "disabled",
+                },
+            },
+            "spec": spec,
+        });
+        (id, object)
+    }
+}
+
+fn is_in_progress(backup: &BackupObject) -> bool {
+    !backup.state.is_over() && backup.meta.deleted.is_none()
+}
+
+#[cfg(test)]
+mod tests;
