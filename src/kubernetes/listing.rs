@@ -57,7 +57,7 @@ struct ListOutcome {
 impl Listing {
     /// Selects all objects of a kind in a namespace.
     // RENAME: in_namespace
-    pub fn within((group, version, kind): (&str, &str, &str), namespace: &str) -> Self {
+    pub fn within(group: &str, version: &str, kind: &str, namespace: &str) -> Self {
         Self {
             group: group.to_owned(),
             version: version.to_owned(),

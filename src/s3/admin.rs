@@ -56,7 +56,7 @@ impl<'a> Admin<'a> {
     /// # Errors
     /// Fails if the server is not MinIO, is not ready, or does not respond.
     // RENAME: connect
-    pub fn of(location: &'a Place, keys: &'a Keys, (timeout, now): (Duration, Timestamp)) -> Result<Self, Trouble> {
+    pub fn of(location: &'a Place, keys: &'a Keys, timeout: Duration, now: Timestamp) -> Result<Self, Trouble> {
         let admin = Self { location, keys, deadline: Instant::now() + timeout, now };
         let health = |signer: &RequestSigner| {
             let url = signer.base.join("/minio/health/live").expect("the path is a constant");
@@ -261,11 +261,7 @@ impl AdminResponse {
 /// # Errors
 /// Fails if the response is missing or inconclusive.
 // RENAME: is_access_key_rejected
-pub fn is_refused(
-    location: &Place,
-    access: &SecretString,
-    (timeout, now): (Duration, Timestamp),
-) -> Result<bool, Trouble> {
+pub fn is_refused(location: &Place, access: &SecretString, timeout: Duration, now: Timestamp) -> Result<bool, Trouble> {
     let secret = SecretString::from("no-secret-key");
     let keys = Keys { access: access.clone(), secret, token: None, from: String::new(), is_borrowed: false };
     let client = build_client(location).map_err(setup_error)?;

@@ -46,7 +46,8 @@ pub fn list(
     location: &Place,
     keys: &Keys,
     prefix: &str,
-    (timeout, now): (Duration, Timestamp),
+    timeout: Duration,
+    now: Timestamp,
 ) -> Result<Vec<Stored>, Trouble> {
     // Without the CA bundle the server cannot be authenticated, so no credentials are sent.
     if let Trust::Unread { secret, key } = &location.trust

@@ -60,7 +60,8 @@ pub fn prove(
     locations: &[Place],
     keys: &Keys,
     name: &str,
-    (timeout, now): (Duration, Timestamp),
+    timeout: Duration,
+    now: Timestamp,
 ) -> Result<Vec<Proof>, Failure> {
     let deadline = Instant::now() + timeout;
     let covers_whole_bucket =

@@ -54,7 +54,7 @@ pub(crate) fn read(
 ) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
     let id = ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (namespace, name));
     let wanted = Wanted { id: id.clone(), how: How::Whole };
-    let listing = Listing::within((PXC_GROUP, "v1", BACKUP_KIND), namespace);
+    let listing = Listing::within(PXC_GROUP, "v1", BACKUP_KIND, namespace);
     let (mut readings, mut lists) = client.read_and_list(&[wanted], &[listing]);
     let to_failure = |error: Trouble| Failure { hint: error.hint, ..outside(error.fact) };
     let state = match readings.remove(&id) {

@@ -69,7 +69,7 @@ impl Lister<'_> {
         } else {
             return Err(Trouble::new(Reason::NotAsked, "no key of the storage was given").hint(&self.hint));
         };
-        list(&location, &keys, path, (LIST_TIMEOUT, self.now))
+        list(&location, &keys, path, LIST_TIMEOUT, self.now)
     }
 
     /// Reads the Secrets with the keys and the CA of a storage, if that is allowed. Returns them by name.

@@ -124,7 +124,7 @@ impl KeyContext<'_> {
     fn has_objects(&self, folder: &RequiredFolder) -> Option<bool> {
         let admin = self.admin_keys.as_ref()?;
         if let Ok(objects) =
-            list(&folder.location, admin, &format!("{}/", folder.location.prefix), (self.request.timeout, self.now))
+            list(&folder.location, admin, &format!("{}/", folder.location.prefix), self.request.timeout, self.now)
         {
             return Some(!objects.is_empty());
         }
@@ -139,7 +139,8 @@ impl KeyContext<'_> {
             &list_locations(&folders),
             keys,
             &format!("leeward-probe-{random:016x}"),
-            (self.request.timeout, self.now),
+            self.request.timeout,
+            self.now,
         )?;
         Ok(folders.into_iter().zip(results).map(|(folder, result)| FolderTest { folder, result }).collect())
     }

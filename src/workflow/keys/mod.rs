@@ -93,7 +93,7 @@ impl KeyContext<'_> {
             return Err(Trouble::new(Reason::NotAsked, "no admin credentials were given")
                 .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         };
-        Admin::of(&self.scope.locations[0], keys, (self.request.timeout, self.now))
+        Admin::of(&self.scope.locations[0], keys, self.request.timeout, self.now)
     }
 
     /// Converts an error of the storage server into a failure with advice.

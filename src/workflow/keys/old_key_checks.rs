@@ -118,7 +118,7 @@ impl KeyContext<'_> {
         let name = &cluster.state.meta.name;
 
         let selector = Some(format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}"));
-        let listing = Listing { selector, ..Listing::within(("", "v1", "Pod"), namespace) };
+        let listing = Listing { selector, ..Listing::within("", "v1", "Pod", namespace) };
         let pods = cluster
             .client
             .list(&listing)

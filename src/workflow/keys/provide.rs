@@ -127,7 +127,7 @@ impl KeyContext<'_> {
 
     fn create_buckets(&self, admin_keys: &Keys) -> Result<(), Failure> {
         for location in &self.scope.locations {
-            Admin::of(location, admin_keys, (self.request.timeout, self.now))
+            Admin::of(location, admin_keys, self.request.timeout, self.now)
                 .and_then(|admin| admin.make_bucket())
                 .map_err(|error| self.storage_failure(error))?;
         }

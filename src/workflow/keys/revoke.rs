@@ -114,7 +114,7 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_refused(&self.scope.locations[0], key, (self.request.timeout, self.now))
+        is_refused(&self.scope.locations[0], key, self.request.timeout, self.now)
             .map_err(|error| self.storage_failure(error))
     }
 }

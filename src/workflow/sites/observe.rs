@@ -109,7 +109,7 @@ impl SiteReader<'_> {
         let namespaces: BTreeSet<&str> = names.iter().map(|(namespace, _)| *namespace).collect();
         let requests: Vec<Wanted> = names.iter().map(|(namespace, name)| cluster_request(namespace, name)).collect();
         let listings: Vec<Listing> =
-            namespaces.iter().map(|namespace| Listing::within((PXC_GROUP, "v1", BACKUP_KIND), namespace)).collect();
+            namespaces.iter().map(|namespace| Listing::within(PXC_GROUP, "v1", BACKUP_KIND, namespace)).collect();
 
         let (readings, lists) = self.client.read_and_list(&requests, &listings);
         let lists: BTreeMap<&str, Listed> = namespaces.into_iter().zip(lists).collect();

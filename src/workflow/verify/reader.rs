@@ -55,13 +55,13 @@ impl<'a> PollReader<'a> {
 
     /// Lists the objects of one of the operator's kinds.
     pub(super) fn list_custom_resources(&mut self, kind: &str) -> Result<Vec<Value>, Trouble> {
-        let listing = Listing::within((PXC_GROUP, "v1", kind), self.namespace);
+        let listing = Listing::within(PXC_GROUP, "v1", kind, self.namespace);
         self.client.list(&listing).inspect_err(|error| self.record_error(error))
     }
 
     /// Lists the pods that match a label selector, newest first.
     pub(super) fn list_pods(&self, selector: String) -> Result<Vec<PodState>, Trouble> {
-        let listing = Listing { selector: Some(selector), ..Listing::within(("", "v1", "Pod"), self.namespace) };
+        let listing = Listing { selector: Some(selector), ..Listing::within("", "v1", "Pod", self.namespace) };
         let mut pods: Vec<PodState> = self.client.list(&listing)?.iter().map(PodState::read).collect();
         pods.sort_by_key(|pod| Reverse(pod.meta.created));
         Ok(pods)

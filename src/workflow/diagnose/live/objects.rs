@@ -52,7 +52,7 @@ pub(super) fn read(client: &Cluster, mut snapshot: Snapshot) -> anyhow::Result<S
 fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
     let list = |group, kind, selector: &str| Listing {
         selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
-        ..Listing::within((group, "v1", kind), namespace)
+        ..Listing::within(group, "v1", kind, namespace)
     };
     let backup_selectors = [format!("percona.com/cluster={name}"), format!("type=xtrabackup,cluster={name}")];
     let collector = format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}");
@@ -122,7 +122,7 @@ fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
     let observed = Observed::read(snapshot);
     let mut queries = Vec::new();
     if waits_for_volumes(&observed) {
-        let listing = Listing::within(("", "v1", "PersistentVolumeClaim"), &snapshot.namespace);
+        let listing = Listing::within("", "v1", "PersistentVolumeClaim", &snapshot.namespace);
         queries.push(ListQuery {
             description: "claims of volumes",
             listing,
@@ -130,7 +130,7 @@ fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
         });
     }
     for namespace in storage_namespaces(&observed) {
-        let listing = Listing::within(("", "v1", "Pod"), &namespace);
+        let listing = Listing::within("", "v1", "Pod", &namespace);
         queries.push(ListQuery {
             description: "pods of the storage",
             listing,
@@ -143,7 +143,7 @@ fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
     if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_unreadable) {
         snapshot.unseen.retain(|gap| gap.what != Role::Operator.pods());
         let selector = Some(OPERATOR_SELECTOR.to_owned());
-        queries.push(operator_query(Listing { selector, namespace: None, ..Listing::within(("", "v1", "Pod"), "") }));
+        queries.push(operator_query(Listing { selector, namespace: None, ..Listing::within("", "v1", "Pod", "") }));
     }
     // Backups wait for a Lease unless they may run in parallel.
     let uses_lease = observed.block.as_ref().is_some_and(|spec| !spec.allows_parallel());
