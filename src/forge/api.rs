@@ -1,166 +1,192 @@
-//! The requests of a forge. What is given here is GitHub's API, which Gitea took over for most things; each forge implements
-//! what differs. Must never decide what is found, kept or written.
+//! The REST operations that leeward needs from a forge, and helpers for parsing the responses.
+//!
+//! The default methods implement GitHub's API, which Gitea mostly copies. Each forge overrides those that differ.
+//! The decisions about what to create or update are made by the callers.
 
 use reqwest::Method;
 use serde_json::{Map, Value, json};
 
-use super::fault::{Fault, Reason};
-use super::http::Http;
-use super::pull::{Author, Comment, Draft, PullRequest, State};
+use super::error::{ApiError, ApiErrorKind};
+use super::http::HttpClient;
+use super::types::{Author, Comment, Draft, PullRequest, State};
 
-/// A project of a forge, and the way to it. Paths are those below the project; one that starts with `/` is below the API.
-pub(super) struct Repo {
-    pub(super) http: Http,
-    /// `OWNER/NAME`, on GitLab with every group.
+/// Sends requests for one project. Paths are relative to the project, or to the API root if they start with `/`.
+pub(super) struct ProjectClient {
+    pub(super) http: HttpClient,
+    /// `OWNER/NAME`. On GitLab, it includes all subgroups.
     pub(super) name: String,
-    /// Its path below the API, percent-encoded.
+    /// The percent-encoded path of the project, relative to the API root.
     pub(super) path: String,
 }
 
-impl Repo {
-    pub(super) fn get(&self, path: &str) -> Result<Value, Fault> {
-        self.http.send(Method::GET, &self.at(path), &Value::Null, true)
+impl ProjectClient {
+    pub(super) fn get(&self, path: &str) -> Result<Value, ApiError> {
+        self.http.send(Method::GET, &self.resolve_path(path), &Value::Null, true)
     }
 
-    pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, Fault> {
-        self.http.list(&self.at(path), query)
+    pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, ApiError> {
+        self.http.list(&self.resolve_path(path), query)
     }
 
-    /// Sends what makes a new thing each time it arrives.
-    pub(super) fn create(&self, path: &str, body: &Value) -> Result<Value, Fault> {
-        self.http.send(Method::POST, &self.at(path), body, false)
+    /// Sends a `POST` that is not idempotent, so it is not retried if it may have arrived.
+    pub(super) fn create(&self, path: &str, body: &Value) -> Result<Value, ApiError> {
+        self.http.send(Method::POST, &self.resolve_path(path), body, false)
     }
 
-    /// Sends what may arrive twice.
-    pub(super) fn send(&self, method: Method, path: &str, body: &Value) -> Result<(), Fault> {
-        self.http.send(method, &self.at(path), body, true).map(drop)
+    /// Sends an idempotent request.
+    pub(super) fn send(&self, method: Method, path: &str, body: &Value) -> Result<(), ApiError> {
+        self.http.send(method, &self.resolve_path(path), body, true).map(drop)
     }
 
     pub(super) fn owner(&self) -> &str {
         self.name.split('/').next().unwrap_or_default()
     }
 
-    fn at(&self, path: &str) -> String {
+    fn resolve_path(&self, path: &str) -> String {
         path.strip_prefix('/').map_or_else(|| format!("{}/{path}", self.path), str::to_owned)
     }
 }
 
 pub(super) trait Api: Sync {
-    /// Returns the path of a project below the API.
-    fn project(&self, name: &str) -> String {
+    /// Returns the path of a project, relative to the API root.
+    fn project_path(&self, name: &str) -> String {
         format!("repos/{name}")
     }
 
-    /// Defuses what the forge would take for a command in a text.
+    /// Escapes anything in `text` that the forge would run as a command.
     fn sanitize(&self, text: &str) -> String {
         text.to_owned()
     }
 
-    /// Returns the pull requests of a branch of this project, in every state, the newest first; `base` may narrow only what
-    /// is over.
-    fn pulls(&self, repo: &Repo, head: &str, base: &str) -> Result<Vec<PullRequest>, Fault>;
+    /// Lists the pull requests from branch `head`, newest first, without those from forks.
+    ///
+    /// All open ones are returned. A forge may use `base` to narrow the search for closed and merged ones.
+    fn list_pulls(&self, client: &ProjectClient, head: &str, base: &str) -> Result<Vec<PullRequest>, ApiError>;
 
-    /// Opens a pull request; [`Reason::Conflict`] if the branch has one already.
-    fn create(&self, repo: &Repo, draft: &Draft) -> Result<PullRequest, Fault>;
+    /// Opens a pull request. Fails with a conflict if the branch already has one.
+    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError>;
 
     /// Adds labels, and creates those that the project does not have.
-    fn label(&self, repo: &Repo, number: u64, labels: &[String]) -> Result<(), Fault>;
+    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError>;
 
-    /// Changes what is given of title and text.
-    fn edit(&self, repo: &Repo, number: u64, title: Option<String>, body: Option<&str>) -> Result<(), Fault> {
-        repo.send(Method::PATCH, &format!("pulls/{number}"), &given([("title", title.as_deref()), ("body", body)]))
+    /// Updates the title and the body. `None` leaves a field unchanged.
+    fn edit(
+        &self,
+        client: &ProjectClient,
+        number: u64,
+        title: Option<String>,
+        body: Option<&str>,
+    ) -> Result<(), ApiError> {
+        client.send(
+            Method::PATCH,
+            &format!("pulls/{number}"),
+            &json_object([("title", title.as_deref()), ("body", body)]),
+        )
     }
 
     /// Closes a pull request or opens it again.
-    fn set_open(&self, repo: &Repo, number: u64, is_open: bool) -> Result<(), Fault> {
+    fn set_open(&self, client: &ProjectClient, number: u64, is_open: bool) -> Result<(), ApiError> {
         let state = if is_open { "open" } else { "closed" };
-        repo.send(Method::PATCH, &format!("pulls/{number}"), &json!({"state": state}))
+        client.send(Method::PATCH, &format!("pulls/{number}"), &json!({"state": state}))
     }
 
-    /// Asks users and teams (`ORG/TEAM`) to review, beside those who are asked.
-    fn request_reviewers(&self, repo: &Repo, pull: &PullRequest, reviewers: &[String]) -> Result<(), Fault> {
+    /// Requests reviews from users and teams (`ORG/TEAM`), in addition to the current reviewers.
+    fn request_reviewers(
+        &self,
+        client: &ProjectClient,
+        pull: &PullRequest,
+        reviewers: &[String],
+    ) -> Result<(), ApiError> {
         let (teams, users): (Vec<_>, Vec<_>) = reviewers.iter().partition(|reviewer| reviewer.contains('/'));
         let teams: Vec<&str> = teams.iter().filter_map(|team| Some(team.split_once('/')?.1)).collect();
         let body = json!({"reviewers": users, "team_reviewers": teams});
-        repo.send(Method::POST, &format!("pulls/{}/requested_reviewers", pull.number), &body)
+        client.send(Method::POST, &format!("pulls/{}/requested_reviewers", pull.number), &body)
     }
 
-    /// Returns where the comments of a pull request are.
-    fn comments(&self, pull: u64) -> String {
+    /// Returns the path for listing and creating the comments of a pull request.
+    fn comments_path(&self, pull: u64) -> String {
         format!("issues/{pull}/comments")
     }
 
-    /// Returns where one of them is, and how it is changed.
-    fn comment(&self, _pull: u64, comment: u64) -> (Method, String) {
+    /// Returns the HTTP method that edits a comment, and the path of the comment.
+    fn comment_endpoint(&self, _pull: u64, comment: u64) -> (Method, String) {
         (Method::PATCH, format!("issues/comments/{comment}"))
     }
 }
 
-/// The colour and the description of leeward's labels.
-pub(super) const LABEL: (&str, &str) = ("0e8a8a", "set by leeward");
+pub(super) const LABEL_COLOR: &str = "0e8a8a";
+pub(super) const LABEL_DESCRIPTION: &str = "set by leeward";
 
 /// Returns an object of the fields that have a value.
-pub(super) fn given<const N: usize>(fields: [(&str, Option<&str>); N]) -> Value {
+pub(super) fn json_object<const N: usize>(fields: [(&str, Option<&str>); N]) -> Value {
     let fields = fields.into_iter().filter_map(|(name, value)| Some((name.to_owned(), json!(value?))));
     Value::Object(fields.collect::<Map<_, _>>())
 }
 
-pub(super) fn text(value: &Value, field: &str) -> String {
+pub(super) fn string_field(value: &Value, field: &str) -> String {
     value[field].as_str().unwrap_or_default().to_owned()
 }
 
-pub(super) fn number(value: &Value, field: &str) -> Result<u64, Fault> {
-    let missing = || Fault::new(Reason::Garbled, format!("the forge's answer has no `{field}`"));
+pub(super) fn number_field(value: &Value, field: &str) -> Result<u64, ApiError> {
+    let missing = || ApiError::new(ApiErrorKind::InvalidResponse, format!("the forge's answer has no `{field}`"));
     value[field].as_u64().ok_or_else(missing)
 }
 
-/// Returns one text of each object of a list.
-pub(super) fn texts(list: &Value, field: &str) -> Vec<String> {
-    list.as_array().into_iter().flatten().map(|item| text(item, field)).filter(|text| !text.is_empty()).collect()
+/// Returns the non-empty values of `field` in a list of objects.
+pub(super) fn string_fields(list: &Value, field: &str) -> Vec<String> {
+    list.as_array()
+        .into_iter()
+        .flatten()
+        .map(|item| string_field(item, field))
+        .filter(|text| !text.is_empty())
+        .collect()
 }
 
-/// Returns the title without the word of a draft, and whether it had one.
-pub(super) fn undrafted(title: &str, words: &[&str]) -> (String, bool) {
-    let rest = words.iter().find_map(|word| title.strip_prefix(word));
+/// Returns the title without a draft prefix such as `WIP: `, and whether it had one.
+pub(super) fn strip_draft_prefix(title: &str, prefixes: &[&str]) -> (String, bool) {
+    let rest = prefixes.iter().find_map(|prefix| title.strip_prefix(prefix));
     (rest.unwrap_or(title).to_owned(), rest.is_some())
 }
 
-/// Reads a pull request as GitHub and Gitea write it.
-pub(super) fn pull(item: &Value, draft_words: &[&str]) -> Result<PullRequest, Fault> {
-    let (title, has_word) = undrafted(&text(item, "title"), draft_words);
+/// Parses a pull request in the format of GitHub and Gitea.
+pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRequest, ApiError> {
+    let (title, has_draft_prefix) = strip_draft_prefix(&string_field(item, "title"), draft_prefixes);
     let is_merged = item["merged"] == true || item["merged_at"].is_string();
-    let state = match text(item, "state").as_str() {
+    let state = match string_field(item, "state").as_str() {
         _ if is_merged => State::Merged { commit: item["merge_commit_sha"].as_str().map(str::to_owned) },
-        "open" if item["draft"].as_bool().unwrap_or(has_word) => State::Draft,
+        "open" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => State::Draft,
         "open" => State::Open,
         _ => State::Closed,
     };
-    let org = text(&item["base"]["repo"]["owner"], "login");
-    let teams = [texts(&item["requested_teams"], "slug"), texts(&item["requested_reviewers_teams"], "name")].concat();
+    let org = string_field(&item["base"]["repo"]["owner"], "login");
+    let teams =
+        [string_fields(&item["requested_teams"], "slug"), string_fields(&item["requested_reviewers_teams"], "name")]
+            .concat();
     let teams = teams.into_iter().map(|name| format!("{org}/{name}"));
     Ok(PullRequest {
-        number: number(item, "number")?,
-        url: text(item, "html_url"),
+        number: number_field(item, "number")?,
+        url: string_field(item, "html_url"),
         title,
-        body: text(item, "body"),
+        body: string_field(item, "body"),
         state,
-        head: text(&item["head"], "ref"),
-        base: text(&item["base"], "ref"),
-        labels: texts(&item["labels"], "name"),
-        reviewers: texts(&item["requested_reviewers"], "login").into_iter().chain(teams).collect(),
-        author: author(&item["user"]),
+        head: string_field(&item["head"], "ref"),
+        base: string_field(&item["base"], "ref"),
+        labels: string_fields(&item["labels"], "name"),
+        reviewers: string_fields(&item["requested_reviewers"], "login").into_iter().chain(teams).collect(),
+        author: parse_author(&item["user"]),
         is_ours: false,
     })
 }
 
-/// Reads a comment; `None` if the forge itself wrote it.
-pub(super) fn comment(item: &Value) -> Result<Option<Comment>, Fault> {
+/// Parses a comment. Returns `None` for a system note, which the forge generates itself.
+pub(super) fn parse_comment(item: &Value) -> Result<Option<Comment>, ApiError> {
     let user = item.get("user").unwrap_or(&item["author"]);
-    let comment = Comment { id: number(item, "id")?, body: text(item, "body"), author: author(user) };
+    let comment =
+        Comment { id: number_field(item, "id")?, body: string_field(item, "body"), author: parse_author(user) };
     Ok((item["system"] != true).then_some(comment))
 }
 
-pub(super) fn author(user: &Value) -> Author {
+pub(super) fn parse_author(user: &Value) -> Author {
     let name = user["login"].as_str().or(user["username"].as_str()).unwrap_or_default();
     Author { name: name.to_owned(), is_bot: user["type"] == "Bot" || user["bot"] == true }
 }

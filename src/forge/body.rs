@@ -1,103 +1,120 @@
-//! The text of a pull request: leeward's part between two hidden marks, what people wrote around it.
+//! Updates leeward's section of a pull request description and keeps the text that users added around it.
 //!
-//! The second mark holds what leeward last wrote, as two short digests: so a rerun compares with its own words and not
-//! with what the forge or a person made of them. Must never drop what stands outside the marks.
+//! The section is delimited by two HTML comments. The closing one stores digests of the last generated content, so
+//! a later run can tell whether that content changed, even if a user or the forge has edited the description.
 
 use sha2::{Digest as _, Sha256};
 
-use super::pull::{Draft, Marker};
+use super::types::{Draft, Marker};
 
-/// The digests of what leeward last wrote.
+/// Digests of the content that leeward generated.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Digests {
     title: String,
     text: String,
-    /// Of the reviewers that were asked: those whom a person took off are not asked again.
-    asked: String,
+    /// Reviews are requested only when this changes, so a reviewer whom a user removed is not added again.
+    reviewers: String,
 }
 
 impl Digests {
-    fn of(draft: &Draft) -> Self {
-        Self { title: digest(&draft.title), text: digest(&draft.body), asked: digest(&draft.reviewers.join(",")) }
+    fn from_spec(spec: &Draft) -> Self {
+        Self { title: digest(&spec.title), text: digest(&spec.body), reviewers: digest(&spec.reviewers.join(",")) }
     }
 }
 
-/// What a pull request should become; `None` stays as it is.
+/// The position of leeward's section in a description, including the markers.
+struct Section {
+    start: usize,
+    end: usize,
+    /// `None` if the closing marker is missing or damaged.
+    digests: Option<Digests>,
+}
+
+/// The updates that a pull request needs. `None` leaves a field unchanged.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Edit {
+pub(super) struct PullRequestEdit {
     pub(super) title: Option<String>,
     pub(super) body: Option<String>,
-    /// Whether reviewers are asked who were not before.
-    pub(super) asks: bool,
+    /// Whether the list of reviewers differs from the last run.
+    pub(super) reviewers_changed: bool,
 }
 
-pub(super) fn is_marked(text: &str, marker: &Marker) -> bool {
-    bounds(text, marker).is_some()
+pub(super) fn has_marker(text: &str, marker: &Marker) -> bool {
+    find_section(text, marker).is_some()
 }
 
-/// Returns the text of a new pull request.
-pub(super) fn first(draft: &Draft, marker: &Marker) -> String {
-    region(&draft.body, marker, &Digests::of(draft))
+/// Returns the description of a new pull request.
+pub(super) fn new_description(spec: &Draft, marker: &Marker) -> String {
+    render_section(&spec.body, marker, &Digests::from_spec(spec))
 }
 
-/// Returns what has to change so that a pull request says something else: nothing where leeward said the same before,
-/// never the title that a person gave, never the text around the marks.
-pub(super) fn edit(old_title: &str, old_text: &str, draft: &Draft, marker: &Marker) -> Edit {
-    // Without both marks nobody can tell leeward's words from a person's.
-    let Some((start, end, Some(last))) = bounds(old_text, marker) else { return Edit::default() };
-    let mut digests = Digests::of(draft);
-    let is_other = old_title != draft.title;
-    let by_person = is_other && digest(old_title) != last.title;
-    if by_person {
-        digests.title.clone_from(&last.title);
+/// Returns the updates that make a pull request match `spec`. A title that a user changed is kept.
+pub(super) fn plan_edit(old_title: &str, old_text: &str, spec: &Draft, marker: &Marker) -> PullRequestEdit {
+    // Without both markers, generated text cannot be told apart from a user's text.
+    let Some(Section { start, end, digests: Some(previous) }) = find_section(old_text, marker) else {
+        return PullRequestEdit::default();
+    };
+    let mut digests = Digests::from_spec(spec);
+    let title_differs = old_title != spec.title;
+    let user_changed_title = title_differs && digest(old_title) != previous.title;
+    if user_changed_title {
+        digests.title.clone_from(&previous.title);
     }
-    let said = || format!("{}{}{}", &old_text[..start], region(&draft.body, marker, &digests), &old_text[end..]);
-    Edit {
-        title: (is_other && !by_person).then(|| draft.title.clone()),
-        body: (digests != last).then(said),
-        asks: digests.asked != last.asked,
+    let new_body =
+        || format!("{}{}{}", &old_text[..start], render_section(&spec.body, marker, &digests), &old_text[end..]);
+    PullRequestEdit {
+        title: (title_differs && !user_changed_title).then(|| spec.title.clone()),
+        body: (digests != previous).then(new_body),
+        reviewers_changed: digests.reviewers != previous.reviewers,
     }
 }
 
-/// Returns leeward's part with its marks.
-fn region(body: &str, marker: &Marker, digests: &Digests) -> String {
+fn render_section(body: &str, marker: &Marker, digests: &Digests) -> String {
     let name = &marker.0;
     let body = body.trim_matches('\n');
-    let end = format!("{} title={} text={} asked={} -->", closing(marker), digests.title, digests.text, digests.asked);
+    let end = format!(
+        "{} title={} text={} asked={} -->",
+        closing_prefix(marker),
+        digests.title,
+        digests.text,
+        digests.reviewers
+    );
     format!("<!-- leeward:{name} -->\n{body}\n\n{end}")
 }
 
-/// Returns how the second mark starts.
-fn closing(marker: &Marker) -> String {
+fn closing_prefix(marker: &Marker) -> String {
     format!("<!-- /leeward:{}", marker.0)
 }
 
-/// Returns where leeward's part starts and ends, and what it last wrote; without the second mark the end is the first's.
-fn bounds(text: &str, marker: &Marker) -> Option<(usize, usize, Option<Digests>)> {
+fn find_section(text: &str, marker: &Marker) -> Option<Section> {
     let opening = format!("<!-- leeward:{} -->", marker.0);
-    let start = text.match_indices(&opening).map(|(at, _)| at).find(|at| starts_line(text, *at))?;
+    let start = text.match_indices(&opening).map(|(offset, _)| offset).find(|offset| starts_line(text, *offset))?;
     let inside = start + opening.len();
-    let closing = closing(marker);
-    let close = text[inside..].rmatch_indices(&closing).map(|(at, _)| inside + at).find(|at| starts_line(text, *at));
-    let ended = close.and_then(|close| Some((close, close + text[close..].find("-->")? + 3)));
-    match ended {
-        Some((close, end)) => Some((start, end, read(&text[close + closing.len()..end]))),
-        None => Some((start, inside, None)),
+    let closing = closing_prefix(marker);
+    let close = text[inside..]
+        .rmatch_indices(&closing)
+        .map(|(offset, _)| inside + offset)
+        .find(|offset| starts_line(text, *offset));
+    if let Some(close) = close
+        && let Some(length) = text[close..].find("-->")
+    {
+        let end = close + length + "-->".len();
+        return Some(Section { start, end, digests: parse_digests(&text[close + closing.len()..end]) });
     }
+    Some(Section { start, end: inside, digests: None })
 }
 
-/// Returns whether a place is the start of a line: a quoted mark is not one.
-fn starts_line(text: &str, at: usize) -> bool {
-    text[..at].is_empty() || text[..at].ends_with('\n')
+/// A marker counts only at the start of a line, which excludes markers in quoted replies.
+fn starts_line(text: &str, offset: usize) -> bool {
+    text[..offset].is_empty() || text[..offset].ends_with('\n')
 }
 
-/// Reads the digests in a second mark.
-fn read(text: &str) -> Option<Digests> {
-    let word = |name: &str| text.split_whitespace().find_map(|word| word.strip_prefix(name)).map(str::to_owned);
-    Some(Digests { title: word("title=")?, text: word("text=")?, asked: word("asked=")? })
+fn parse_digests(text: &str) -> Option<Digests> {
+    let field = |name: &str| text.split_whitespace().find_map(|field| field.strip_prefix(name)).map(str::to_owned);
+    Some(Digests { title: field("title=")?, text: field("text=")?, reviewers: field("asked=")? })
 }
 
-/// Returns a short digest of a text, the same for every kind of line break.
+/// Returns a short digest that ignores the style of line endings and surrounding whitespace.
 fn digest(text: &str) -> String {
     let digest = Sha256::digest(text.replace("\r\n", "\n").trim().as_bytes());
     digest.iter().take(6).fold(String::new(), |text, byte| text + &format!("{byte:02x}"))

@@ -1,27 +1,31 @@
-//! Closes the pull requests of a branch that goes, whoever opened them: without the branch, nobody can merge them.
+//! Closes the pull requests of a withdrawn branch. This includes those of other users, which cannot be merged
+//! without the branch either.
 
 use anyhow::Context as _;
 
 use super::Forge;
-use super::fault::Fault;
-use super::pull::{Did, Kept, Marker, PullRequest, State};
+use super::error::ApiError;
+use super::types::{Did, Kept, Marker, PullRequest, State};
 
 impl Forge {
-    /// Closes the open pull requests of a branch and returns the first; else the newest of leeward's that is over, if there
-    /// is one. `base` narrows only the search among those that are over.
+    /// Closes all open pull requests from `head`, and returns the first of them.
+    ///
+    /// If none is open, returns the newest closed or merged one with `marker`. `base` only narrows that search.
     pub fn close(&self, head: &str, base: &str, marker: &Marker) -> anyhow::Result<Option<Kept>> {
-        let closed = self.try_close(head, base, marker).map_err(|fault| self.failure(fault));
+        let closed = self.try_close(head, base, marker).map_err(|error| self.to_failure(error));
         closed.with_context(|| format!("failed to close the pull request of `{head}`"))
     }
 
-    fn try_close(&self, head: &str, base: &str, marker: &Marker) -> Result<Option<Kept>, Fault> {
+    fn try_close(&self, head: &str, base: &str, marker: &Marker) -> Result<Option<Kept>, ApiError> {
         let mut first = None;
-        for pull in self.pulls(head, base, marker)?.into_iter().filter(|pull| pull.state.is_open()) {
-            self.api().set_open(&self.repo, pull.number, false)?;
+        for pull in self.list_pulls(head, base, marker)?.into_iter().filter(|pull| pull.state.is_open()) {
+            self.api().set_open(&self.client, pull.number, false)?;
             first = first.or(Some(PullRequest { state: State::Closed, ..pull }));
         }
-        let did = if first.is_some() { Did::Closed } else { Did::Nothing };
-        let pull = first.map_or_else(|| self.chosen(head, base, marker), |pull| Ok(Some(pull)))?;
-        Ok(pull.map(|pull| Kept { pull, did, remarks: Vec::new() }))
+        let (pull, action) = match first {
+            Some(pull) => (Some(pull), Did::Closed),
+            None => (self.find_current(head, base, marker)?, Did::Nothing),
+        };
+        Ok(pull.map(|pull| Kept { pull, did: action, remarks: Vec::new() }))
     }
 }

@@ -1,5 +1,6 @@
-//! What the environment says about forges: addresses, tokens, the pull request that a pipeline runs for.
-//! Read once, by [`Environment::read`]. Must never show a token.
+//! Reads the environment variables of forges and their CI systems: server URLs, tokens and the current pull request.
+//!
+//! Tokens are stored apart from the other variables and never appear in `Debug` output.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -11,8 +12,7 @@ use super::detect::Project;
 use super::kind::Kind;
 use crate::redact::FORGE_TOKENS;
 
-/// The variables that hold no token.
-const PLAIN: [&str; 13] = [
+const PLAIN_VARIABLES: [&str; 13] = [
     "GITHUB_SERVER_URL",
     "GITHUB_API_URL",
     "GITHUB_ACTIONS",
@@ -30,6 +30,7 @@ const PLAIN: [&str; 13] = [
 
 /// The variables that forges and their pipelines use.
 #[derive(Clone, Default)]
+// RENAME: ForgeEnvironment
 pub struct Environment {
     tokens: BTreeMap<String, SecretString>,
     plain: BTreeMap<String, String>,
@@ -38,11 +39,12 @@ pub struct Environment {
 impl Environment {
     #[expect(clippy::disallowed_methods, reason = "the forges' own variables; clap does not know them")]
     pub fn read() -> Self {
-        let names = FORGE_TOKENS.into_iter().chain(PLAIN);
+        let names = FORGE_TOKENS.into_iter().chain(PLAIN_VARIABLES);
         Self::of(names.filter_map(|name| Some((name, std::env::var(name).ok()?))))
     }
 
-    /// Returns an environment of these variables; empty ones count as unset.
+    /// Builds an environment from names and values. Blank values count as unset.
+    // RENAME: from_variables
     pub fn of<'a>(variables: impl IntoIterator<Item = (&'a str, String)>) -> Self {
         let mut environment = Self::default();
         let variables = variables.into_iter().map(|(name, value)| (name.to_owned(), value.trim().to_owned()));
@@ -56,19 +58,19 @@ impl Environment {
         environment
     }
 
-    /// Returns the number of the pull request that the pipeline runs for, if it is one of this project.
+    /// Returns the number of the pull request that triggered the CI job, if it belongs to `project`.
     pub fn pull_request(&self, project: &Project) -> Option<u64> {
-        let (counts_in, number) = if project.kind == Kind::GitLab {
+        let (project_variable, number) = if project.kind == Kind::GitLab {
             ("CI_MERGE_REQUEST_PROJECT_PATH", self.plain("CI_MERGE_REQUEST_IID"))
         } else {
             let pull = self.plain("GITHUB_REF").and_then(|name| name.strip_prefix("refs/pull/"));
             ("GITHUB_REPOSITORY", pull.and_then(|rest| rest.split('/').next()))
         };
-        let is_here = self.plain(counts_in).is_some_and(|path| path.eq_ignore_ascii_case(&project.path));
-        number.filter(|_| is_here)?.parse().ok()
+        let is_same_project = self.plain(project_variable).is_some_and(|path| path.eq_ignore_ascii_case(&project.path));
+        if is_same_project { number?.parse().ok() } else { None }
     }
 
-    /// Returns the address that a variable names, without a user; a bare host is one over HTTPS.
+    /// Returns the URL in a variable, without credentials. A bare host name is taken as HTTPS.
     pub(super) fn url(&self, name: &str) -> Option<Url> {
         let text = self.plain(name)?;
         let url = if text.contains("://") { Url::parse(text) } else { Url::parse(&format!("https://{text}")) };

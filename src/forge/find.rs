@@ -1,34 +1,35 @@
-//! Which pull request of a branch is leeward's: by its head, its mark and its author; and time for another run of the same
-//! proposal, which opens it and labels it. Must never take what somebody else wrote for its own.
+//! Finds the pull request of a proposal branch, and waits for a concurrent run that is about to open it.
+//!
+//! A pull request belongs to leeward if it has the hidden marker and its author is the user of the token.
 
 use std::time::Duration;
 
 use anyhow::Context as _;
 
 use super::Forge;
-use super::api::author;
-use super::body::is_marked;
-use super::fault::{Fault, Reason};
+use super::api::parse_author;
+use super::body::has_marker;
+use super::error::{ApiError, ApiErrorKind};
 use super::kind::Kind;
-use super::pull::{Author, Draft, Marker, PullRequest};
+use super::types::{Author, Draft, Marker, PullRequest};
 
-/// How often another run is given time to open the pull request: some six seconds.
-const OPENING: u32 = 4;
-/// How often it is given time to label it, if the forge takes labels only afterwards: one second and a little.
-const LABELLING: u32 = 2;
+/// The number of polls for another run to open the pull request, about six seconds in total.
+const MAX_OPEN_POLLS: u32 = 4;
+/// The number of polls for another run to add the labels, a little over one second in total.
+const MAX_LABEL_POLLS: u32 = 2;
 
-/// Who the token belongs to, as far as the forge tells.
+/// The user that the token belongs to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Me {
+pub(super) enum TokenUser {
     Named(String),
-    /// A bot that may not ask for its name, as the token of a pipeline on GitHub.
+    /// A bot that is not allowed to look up its own name, such as the token of GitHub Actions.
     Bot,
     Unknown,
 }
 
-impl Me {
-    /// Returns whether an author is the token's user, as far as can be told.
-    pub(super) fn wrote(&self, author: &Author) -> bool {
+impl TokenUser {
+    /// Returns whether `author` could be this user.
+    pub(super) fn is_author(&self, author: &Author) -> bool {
         match self {
             Self::Named(name) => author.name.eq_ignore_ascii_case(name),
             Self::Bot => author.is_bot,
@@ -38,96 +39,102 @@ impl Me {
 }
 
 impl Forge {
-    /// Returns the pull request of a branch: leeward's or another's open one, else the newest with the mark that is over.
-    /// `base` narrows only the search among those that are over.
+    /// Returns the open pull request from `head`, or else the newest closed or merged one with `marker`.
+    /// `base` only narrows the search for the latter.
     pub fn find(&self, head: &str, base: &str, marker: &Marker) -> anyhow::Result<Option<PullRequest>> {
-        let found = self.chosen(head, base, marker).map_err(|fault| self.failure(fault));
+        let found = self.find_current(head, base, marker).map_err(|error| self.to_failure(error));
         found.with_context(|| format!("failed to look for the pull request of `{head}`"))
     }
 
     /// Returns the open pull request of a branch, whoever opened it.
+    // RENAME: find_open_pull
     pub fn open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
-        let pulls = self.api().pulls(&self.repo, head, "").map_err(|fault| self.failure(fault));
+        let pulls = self.api().list_pulls(&self.client, head, "").map_err(|error| self.to_failure(error));
         let pulls = pulls.with_context(|| format!("failed to look for the pull request of `{head}`"))?;
         Ok(pulls.into_iter().find(|pull| pull.state.is_open()))
     }
 
-    /// Returns who asks; remembered after the first time.
-    pub(super) fn me(&self) -> Result<&Me, Fault> {
-        if let Some(me) = self.me.get() {
-            return Ok(me);
+    /// Looks up the user of the token, and caches the result.
+    pub(super) fn token_user(&self) -> Result<&TokenUser, ApiError> {
+        if let Some(token_user) = self.token_user.get() {
+            return Ok(token_user);
         }
-        let me = match self.repo.get("/user") {
-            Ok(user) => Me::Named(author(&user).name),
-            Err(fault) if !matches!(fault.reason, Reason::Forbidden | Reason::Missing) => return Err(fault),
-            Err(_) if self.project.kind == Kind::GitHub => Me::Bot,
-            Err(_) => Me::Unknown,
+        let token_user = match self.client.get("/user") {
+            Ok(user) => TokenUser::Named(parse_author(&user).name),
+            Err(error) if !matches!(error.kind, ApiErrorKind::Forbidden | ApiErrorKind::NotFound) => return Err(error),
+            Err(_) if self.project.kind == Kind::GitHub => TokenUser::Bot,
+            Err(_) => TokenUser::Unknown,
         };
-        Ok(self.me.get_or_init(|| me))
+        Ok(self.token_user.get_or_init(|| token_user))
     }
 
-    /// Returns the pull requests of a branch, told apart by whose they are.
-    pub(super) fn pulls(&self, head: &str, base: &str, marker: &Marker) -> Result<Vec<PullRequest>, Fault> {
-        let me = self.me()?;
-        let mut pulls = self.api().pulls(&self.repo, head, base)?;
+    /// Lists the pull requests from `head`, and sets `is_ours` on each.
+    pub(super) fn list_pulls(&self, head: &str, base: &str, marker: &Marker) -> Result<Vec<PullRequest>, ApiError> {
+        let token_user = self.token_user()?;
+        let mut pulls = self.api().list_pulls(&self.client, head, base)?;
         for pull in &mut pulls {
-            pull.is_ours = is_marked(&pull.body, marker) && me.wrote(&pull.author);
+            pull.is_ours = has_marker(&pull.body, marker) && token_user.is_author(&pull.author);
         }
         Ok(pulls)
     }
 
-    /// Returns the pull request that counts among those of a branch.
-    pub(super) fn chosen(&self, head: &str, base: &str, marker: &Marker) -> Result<Option<PullRequest>, Fault> {
-        let mut pulls = self.pulls(head, base, marker)?;
-        pulls.retain(|pull| pull.state.is_open() || is_marked(&pull.body, marker));
-        Ok(pulls.into_iter().min_by_key(|pull| {
-            let is_open = pull.state.is_open();
-            (!is_open, is_open && !pull.is_ours, if is_open { pull.number } else { u64::MAX - pull.number })
-        }))
+    /// Prefers leeward's oldest open pull request, then the oldest other open one, then the newest with `marker`.
+    pub(super) fn find_current(
+        &self,
+        head: &str,
+        base: &str,
+        marker: &Marker,
+    ) -> Result<Option<PullRequest>, ApiError> {
+        let (open, finished): (Vec<_>, Vec<_>) =
+            self.list_pulls(head, base, marker)?.into_iter().partition(|pull| pull.state.is_open());
+        if !open.is_empty() {
+            return Ok(open.into_iter().min_by_key(|pull| (!pull.is_ours, pull.number)));
+        }
+        Ok(finished.into_iter().filter(|pull| has_marker(&pull.body, marker)).max_by_key(|pull| pull.number))
     }
 
-    /// Gives the run that moved the branch time to open the pull request, and returns that one.
-    pub(super) fn wait_for_other_run(&self, draft: &Draft, marker: &Marker) -> Result<Option<PullRequest>, Fault> {
-        for time in 0..OPENING {
-            if draft.is_moved {
-                break;
-            }
-            pause(time);
-            let found = self.chosen(&draft.head, &draft.base, marker)?;
+    /// If this run did not move the branch, waits for the run that did to open the pull request.
+    pub(super) fn wait_for_other_run(&self, spec: &Draft, marker: &Marker) -> Result<Option<PullRequest>, ApiError> {
+        if spec.is_moved {
+            return Ok(None);
+        }
+        for attempt in 0..MAX_OPEN_POLLS {
+            back_off(attempt);
+            let found = self.find_current(&spec.head, &spec.base, marker)?;
             if let Some(pull) = found.filter(|pull| pull.state.is_open()) {
-                return self.wait_for_labels(pull, draft, marker).map(Some);
+                return self.wait_for_labels(pull, spec, marker).map(Some);
             }
         }
         Ok(None)
     }
 
-    /// Gives the run that opened a pull request time to label it, and returns it as it is then.
+    /// Waits for the run that opened a pull request to label it, and returns its latest state.
     pub(super) fn wait_for_labels(
         &self,
         mut pull: PullRequest,
-        draft: &Draft,
+        spec: &Draft,
         marker: &Marker,
-    ) -> Result<PullRequest, Fault> {
-        for time in 0..LABELLING {
-            if draft.is_moved || !pull.is_ours || missing(&draft.labels, &pull.labels).is_empty() {
+    ) -> Result<PullRequest, ApiError> {
+        for attempt in 0..MAX_LABEL_POLLS {
+            if spec.is_moved || !pull.is_ours || missing_names(&spec.labels, &pull.labels).is_empty() {
                 break;
             }
-            pause(time);
-            let found = self.chosen(&draft.head, &draft.base, marker)?;
+            back_off(attempt);
+            let found = self.find_current(&spec.head, &spec.base, marker)?;
             pull = found.filter(|found| found.number == pull.number && found.state.is_open()).unwrap_or(pull);
         }
         Ok(pull)
     }
 }
 
-/// Returns the names that are wanted and not there.
-pub(super) fn missing(wanted: &[String], there: &[String]) -> Vec<String> {
-    wanted.iter().filter(|name| !there.iter().any(|known| known.eq_ignore_ascii_case(name))).cloned().collect()
+/// Returns the names in `wanted` that are not in `existing`, ignoring case.
+pub(super) fn missing_names(wanted: &[String], existing: &[String]) -> Vec<String> {
+    wanted.iter().filter(|name| !existing.iter().any(|known| known.eq_ignore_ascii_case(name))).cloned().collect()
 }
 
-/// Waits, each time twice as long; a little chance keeps several that wait in vain apart.
-fn pause(time: u32) {
+/// Sleeps with exponential backoff. Jitter keeps concurrent runs from giving up at the same moment.
+fn back_off(attempt: u32) {
     let _wait = tracing::info_span!("wait for the pull request of another run");
-    let apart = getrandom::u32().unwrap_or_default() % 400;
-    std::thread::sleep(Duration::from_millis(400 * 2_u64.pow(time) + u64::from(apart)));
+    let jitter_ms = getrandom::u32().unwrap_or_default() % 400;
+    std::thread::sleep(Duration::from_millis(400 * 2_u64.pow(attempt) + u64::from(jitter_ms)));
 }

@@ -1,109 +1,130 @@
-//! Gitea and Forgejo: much as GitHub, but pull requests are found by base and branch, and labels have numbers.
-//! Must never take the first pull request of a branch for the newest: Gitea gives any.
+//! The API of Gitea and Forgejo.
+//!
+//! Unlike GitHub, it refers to labels by id and cannot filter the list of pull requests by branch. Its lookup by
+//! base and head returns an arbitrary match, so that is used only to test whether one exists.
 
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::api::{Api, LABEL, Repo, number, pull, text};
-use super::fault::{Fault, Reason};
+use super::api::{Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, number_field, parse_pull, string_field};
+use super::error::{ApiError, ApiErrorKind};
 use super::kind::Kind;
-use super::pull::{Draft, PullRequest};
+use super::types::{Draft, PullRequest};
 use crate::model::percent;
 
 pub(super) struct Gitea;
 
+struct Label {
+    name: String,
+    id: u64,
+}
+
 impl Api for Gitea {
-    fn pulls(&self, repo: &Repo, head: &str, base: &str) -> Result<Vec<PullRequest>, Fault> {
-        let open = in_state(repo, head, "open")?;
-        // All that is over can be thousands: they are read only if there is something to find.
-        if open.is_empty() && !base.is_empty() && had_any(repo, head, base)? {
-            return in_state(repo, head, "closed");
+    fn list_pulls(&self, client: &ProjectClient, head: &str, base: &str) -> Result<Vec<PullRequest>, ApiError> {
+        let open = list_in_state(client, head, "open")?;
+
+        // There can be thousands of closed pull requests, so list them only if the branch has had one.
+        if open.is_empty() && !base.is_empty() && has_any_pull(client, head, base)? {
+            return list_in_state(client, head, "closed");
         }
         Ok(open)
     }
 
-    fn create(&self, repo: &Repo, draft: &Draft) -> Result<PullRequest, Fault> {
-        // With its labels from the start: another run must not find it without. Why they cannot be given is told once it is
-        // open.
-        let labels = numbers(repo, &draft.labels).unwrap_or_default();
+    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError> {
+        // Set the labels at once, so that a concurrent run never sees the pull request without them.
+        // An error is ignored here, because the caller adds missing labels afterwards and reports it then.
+        let labels = label_ids(client, &spec.labels).unwrap_or_default();
         let body = json!({
-            "title": draft.title, "head": draft.head, "base": draft.base, "body": draft.body, "labels": labels,
+            "title": spec.title, "head": spec.head, "base": spec.base, "body": spec.body, "labels": labels,
         });
-        let answer = repo.create("pulls", &body).map_err(|mut fault| {
-            // Gitea says the same of a branch that is missing as of a project that the token may not see.
-            if fault.reason == Reason::Missing {
-                let fact = fault.failure.fact;
-                fault.failure.fact = format!("{fact}: no branch `{}` or `{}`, or no rights", draft.head, draft.base);
+        let response = client.create("pulls", &body).map_err(|mut error| {
+            // Gitea returns 404 both for a missing branch and for a project that the token cannot see.
+            if error.kind == ApiErrorKind::NotFound {
+                let message = error.failure.fact;
+                error.failure.fact = format!("{message}: no branch `{}` or `{}`, or no rights", spec.head, spec.base);
             }
-            fault
+            error
         });
-        read(&answer?)
+        parse_gitea_pull(&response?)
     }
 
-    fn label(&self, repo: &Repo, number: u64, labels: &[String]) -> Result<(), Fault> {
-        let labels = json!({"labels": numbers(repo, labels)?});
-        repo.send(Method::POST, &format!("issues/{number}/labels"), &labels)
+    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError> {
+        let labels = json!({"labels": label_ids(client, labels)?});
+        client.send(Method::POST, &format!("issues/{number}/labels"), &labels)
     }
 }
 
-fn read(item: &Value) -> Result<PullRequest, Fault> {
-    pull(item, Kind::Gitea.traits().draft_words)
+fn parse_gitea_pull(item: &Value) -> Result<PullRequest, ApiError> {
+    parse_pull(item, Kind::Gitea.profile().draft_prefixes)
 }
 
 /// Returns the pull requests of a branch in a state, the newest first.
-fn in_state(repo: &Repo, head: &str, state: &str) -> Result<Vec<PullRequest>, Fault> {
-    let found = repo.list("pulls", &[("state", state)])?;
-    // `ref` of a branch that was deleted is another one; `label` stays.
-    let is_own = |item: &&Value| {
+fn list_in_state(client: &ProjectClient, head: &str, state: &str) -> Result<Vec<PullRequest>, ApiError> {
+    let items = client.list("pulls", &[("state", state)])?;
+
+    // When a branch is deleted, `ref` changes, but `label` keeps the branch name.
+    let is_from_branch = |item: &&Value| {
         let is_head = item["head"]["label"] == head || item["head"]["ref"] == head;
         is_head && item["head"]["repo_id"] == item["base"]["repo_id"]
     };
-    let named = |item| Ok(PullRequest { head: head.to_owned(), ..read(item)? });
-    let mut pulls: Vec<PullRequest> = found.iter().filter(is_own).map(named).collect::<Result<_, Fault>>()?;
+    let parse = |item| Ok(PullRequest { head: head.to_owned(), ..parse_gitea_pull(item)? });
+    let mut pulls: Vec<PullRequest> =
+        items.iter().filter(is_from_branch).map(parse).collect::<Result<_, ApiError>>()?;
     pulls.sort_by_key(|pull| std::cmp::Reverse(pull.number));
     Ok(pulls)
 }
 
-fn had_any(repo: &Repo, head: &str, base: &str) -> Result<bool, Fault> {
-    match repo.get(&format!("pulls/{}/{}", percent::segment(base), percent::segment(head))) {
+fn has_any_pull(client: &ProjectClient, head: &str, base: &str) -> Result<bool, ApiError> {
+    match client.get(&format!("pulls/{}/{}", percent::segment(base), percent::segment(head))) {
         Ok(_) => Ok(true),
-        Err(fault) if fault.reason == Reason::Missing => Ok(false),
-        Err(fault) => Err(fault),
+        Err(error) if error.kind == ApiErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error),
     }
 }
 
-/// Returns the labels of the project and of its organisation, the oldest of each first.
-fn labels(repo: &Repo) -> Result<Vec<(String, u64)>, Fault> {
-    let read = |items: Vec<Value>| -> Result<Vec<(String, u64)>, Fault> {
-        let labels = items.iter().map(|item| Ok((text(item, "name"), number(item, "id")?)));
-        let mut labels = labels.collect::<Result<Vec<_>, Fault>>()?;
-        labels.sort_by_key(|(_, id)| *id);
-        Ok(labels)
-    };
-    let own = read(repo.list("labels", &[])?)?;
-    match repo.list(&format!("/orgs/{}/labels", repo.owner()), &[]) {
-        Ok(shared) => Ok([own, read(shared)?].concat()),
-        // An owner who is not an organisation has none; a hidden one has none for us.
-        Err(fault) if matches!(fault.reason, Reason::Missing | Reason::Forbidden) => Ok(own),
-        Err(fault) => Err(fault),
+/// Parses a list of labels and sorts it from oldest to newest.
+fn parse_labels(items: &[Value]) -> Result<Vec<Label>, ApiError> {
+    let mut labels = Vec::new();
+    for item in items {
+        labels.push(Label { name: string_field(item, "name"), id: number_field(item, "id")? });
     }
+    labels.sort_by_key(|label| label.id);
+    Ok(labels)
 }
 
-/// Returns the numbers of labels, and makes those that are missing.
-fn numbers(repo: &Repo, wanted: &[String]) -> Result<Vec<u64>, Fault> {
-    let known = if wanted.is_empty() { Vec::new() } else { labels(repo)? };
-    let find = |label: &String| known.iter().find(|(name, _)| name.eq_ignore_ascii_case(label));
-    wanted.iter().map(|label| find(label).map_or_else(|| make_label(repo, label), |(_, id)| Ok(*id))).collect()
+/// Returns the labels of the project, followed by those of its organization.
+fn list_labels(client: &ProjectClient) -> Result<Vec<Label>, ApiError> {
+    let mut labels = parse_labels(&client.list("labels", &[])?)?;
+    match client.list(&format!("/orgs/{}/labels", client.owner()), &[]) {
+        Ok(shared) => labels.extend(parse_labels(&shared)?),
+        // The owner is not an organization, or the token cannot see it.
+        Err(error) if matches!(error.kind, ApiErrorKind::NotFound | ApiErrorKind::Forbidden) => {}
+        Err(error) => return Err(error),
+    }
+    Ok(labels)
 }
 
-/// Makes a label, and takes it back if somebody was faster: Gitea has nothing against two of one name.
-fn make_label(repo: &Repo, label: &str) -> Result<u64, Fault> {
-    let (colour, description) = LABEL;
-    let body = json!({"name": label, "color": format!("#{colour}"), "description": description});
-    let made = number(&repo.create("labels", &body)?, "id")?;
-    let first = labels(repo)?.into_iter().find(|(name, _)| name == label).map_or(made, |(_, id)| id);
-    if first != made {
-        repo.send(Method::DELETE, &format!("labels/{made}"), &Value::Null)?;
+/// Returns the ids of labels, after creating those that do not exist.
+fn label_ids(client: &ProjectClient, wanted: &[String]) -> Result<Vec<u64>, ApiError> {
+    let existing = if wanted.is_empty() { Vec::new() } else { list_labels(client)? };
+    let mut ids = Vec::new();
+    for name in wanted {
+        match existing.iter().find(|label| label.name.eq_ignore_ascii_case(name)) {
+            Some(label) => ids.push(label.id),
+            None => ids.push(create_label(client, name)?),
+        }
     }
-    Ok(first)
+    Ok(ids)
+}
+
+/// Creates a label. Gitea allows duplicate names, so the label is deleted again if a concurrent run came first.
+fn create_label(client: &ProjectClient, label: &str) -> Result<u64, ApiError> {
+    let body = json!({"name": label, "color": format!("#{LABEL_COLOR}"), "description": LABEL_DESCRIPTION});
+    let created_id = number_field(&client.create("labels", &body)?, "id")?;
+    let oldest_id =
+        list_labels(client)?.iter().find(|existing| existing.name == label).map_or(created_id, |existing| existing.id);
+    if oldest_id != created_id {
+        client.send(Method::DELETE, &format!("labels/{created_id}"), &Value::Null)?;
+    }
+    Ok(oldest_id)
 }

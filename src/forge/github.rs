@@ -1,53 +1,54 @@
-//! GitHub, Enterprise included. Must never take a pull request of a fork for one of this project.
+//! The API of GitHub and GitHub Enterprise.
 
 use serde_json::{Value, json};
 
-use super::api::{Api, LABEL, Repo, pull, text};
-use super::fault::{Fault, Reason};
-use super::pull::{Draft, PullRequest};
+use super::api::{Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, parse_pull, string_field};
+use super::error::{ApiError, ApiErrorKind};
+use super::types::{Draft, PullRequest};
 use crate::model::percent;
 
 pub(super) struct GitHub;
 
 impl Api for GitHub {
-    fn pulls(&self, repo: &Repo, head: &str, _base: &str) -> Result<Vec<PullRequest>, Fault> {
-        let owned = format!("{}:{head}", repo.owner());
-        let query = [("head", owned.as_str()), ("state", "all"), ("sort", "created"), ("direction", "desc")];
-        let found = repo.list("pulls", &query)?;
-        let is_own = |item: &&Value| {
-            item["head"]["ref"] == head && text(&item["head"]["repo"], "full_name").eq_ignore_ascii_case(&repo.name)
+    fn list_pulls(&self, client: &ProjectClient, head: &str, _base: &str) -> Result<Vec<PullRequest>, ApiError> {
+        let qualified_head = format!("{}:{head}", client.owner());
+        let query = [("head", qualified_head.as_str()), ("state", "all"), ("sort", "created"), ("direction", "desc")];
+        let items = client.list("pulls", &query)?;
+
+        // A fork can have a branch with the same name.
+        let is_from_branch = |item: &&Value| {
+            item["head"]["ref"] == head
+                && string_field(&item["head"]["repo"], "full_name").eq_ignore_ascii_case(&client.name)
         };
-        found.iter().filter(is_own).map(|item| pull(item, &[])).collect()
+        items.iter().filter(is_from_branch).map(|item| parse_pull(item, &[])).collect()
     }
 
-    fn create(&self, repo: &Repo, draft: &Draft) -> Result<PullRequest, Fault> {
+    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError> {
         let body = json!({
-            "title": draft.title, "head": draft.head, "base": draft.base, "body": draft.body, "draft": draft.is_draft,
+            "title": spec.title, "head": spec.head, "base": spec.base, "body": spec.body, "draft": spec.is_draft,
         });
-        match repo.create("pulls", &body) {
-            Err(fault) if fault.reason == Reason::Rejected && fault.failure.fact.contains("already exists") => {
-                Err(Fault { reason: Reason::Conflict, ..fault })
+        match client.create("pulls", &body) {
+            Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.fact.contains("already exists") => {
+                Err(ApiError { kind: ApiErrorKind::Conflict, ..error })
             }
-            answer => pull(&answer?, &[]),
+            response => parse_pull(&response?, &[]),
         }
     }
 
-    fn label(&self, repo: &Repo, number: u64, labels: &[String]) -> Result<(), Fault> {
-        labels.iter().try_for_each(|label| make_label(repo, label))?;
-        repo.send(reqwest::Method::POST, &format!("issues/{number}/labels"), &json!({"labels": labels}))
+    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError> {
+        labels.iter().try_for_each(|label| create_label_if_missing(client, label))?;
+        client.send(reqwest::Method::POST, &format!("issues/{number}/labels"), &json!({"labels": labels}))
     }
 }
 
-/// Makes a label if the project has none of that name.
-fn make_label(repo: &Repo, label: &str) -> Result<(), Fault> {
-    match repo.get(&format!("labels/{}", percent::segment(label))) {
-        Err(fault) if fault.reason == Reason::Missing => {}
-        answer => return answer.map(drop),
+fn create_label_if_missing(client: &ProjectClient, label: &str) -> Result<(), ApiError> {
+    match client.get(&format!("labels/{}", percent::segment(label))) {
+        Err(error) if error.kind == ApiErrorKind::NotFound => {}
+        response => return response.map(drop),
     }
-    let (colour, description) = LABEL;
-    match repo.create("labels", &json!({"name": label, "color": colour, "description": description})) {
-        // Somebody was faster.
-        Err(fault) if fault.reason == Reason::Rejected && fault.failure.fact.contains("already_exists") => Ok(()),
-        answer => answer.map(drop),
+    match client.create("labels", &json!({"name": label, "color": LABEL_COLOR, "description": LABEL_DESCRIPTION})) {
+        // A concurrent run has just created it.
+        Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.fact.contains("already_exists") => Ok(()),
+        response => response.map(drop),
     }
 }

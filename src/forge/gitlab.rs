@@ -1,125 +1,140 @@
-//! GitLab: merge requests, their comments as notes. Labels come into being by use.
-//! Must never write a line that GitLab takes for a command (`/merge`, `/close`).
+//! The API of GitLab, which calls pull requests "merge requests" and comments "notes".
+//!
+//! GitLab creates labels on first use. It also runs lines such as `/merge` as quick actions, so those are escaped.
 
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::api::{Api, Repo, author, given, number, text, texts, undrafted};
-use super::fault::{Fault, Reason};
+use super::api::{
+    Api, ProjectClient, json_object, number_field, parse_author, string_field, string_fields, strip_draft_prefix,
+};
+use super::error::{ApiError, ApiErrorKind};
 use super::kind::Kind;
-use super::pull::{Draft, PullRequest, State};
+use super::types::{Draft, PullRequest, State};
 use crate::model::percent;
 
 pub(super) struct GitLab;
 
 impl Api for GitLab {
-    fn project(&self, name: &str) -> String {
+    fn project_path(&self, name: &str) -> String {
         format!("projects/{}", percent::segment(name))
     }
 
     fn sanitize(&self, text: &str) -> String {
-        inert(text)
+        escape_quick_actions(text)
     }
 
-    fn pulls(&self, repo: &Repo, head: &str, _base: &str) -> Result<Vec<PullRequest>, Fault> {
+    fn list_pulls(&self, client: &ProjectClient, head: &str, _base: &str) -> Result<Vec<PullRequest>, ApiError> {
         let query = [("source_branch", head), ("state", "all"), ("order_by", "created_at"), ("sort", "desc")];
-        let found = repo.list("merge_requests", &query)?;
-        let is_own =
+        let found = client.list("merge_requests", &query)?;
+        let is_from_branch =
             |item: &&Value| item["source_branch"] == head && item["source_project_id"] == item["target_project_id"];
-        found.iter().filter(is_own).map(pull).collect()
+        found.iter().filter(is_from_branch).map(parse_merge_request).collect()
     }
 
-    fn create(&self, repo: &Repo, draft: &Draft) -> Result<PullRequest, Fault> {
+    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError> {
         let body = json!({
-            "source_branch": draft.head, "target_branch": draft.base, "title": draft.title,
-            "description": draft.body, "labels": draft.labels.join(","),
+            "source_branch": spec.head, "target_branch": spec.base, "title": spec.title,
+            "description": spec.body, "labels": spec.labels.join(","),
         });
-        pull(&repo.create("merge_requests", &body)?)
+        parse_merge_request(&client.create("merge_requests", &body)?)
     }
 
-    fn label(&self, repo: &Repo, number: u64, labels: &[String]) -> Result<(), Fault> {
-        change(repo, number, &json!({"add_labels": labels.join(",")}))
+    fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError> {
+        update_merge_request(client, number, &json!({"add_labels": labels.join(",")}))
     }
 
-    fn edit(&self, repo: &Repo, number: u64, title: Option<String>, body: Option<&str>) -> Result<(), Fault> {
-        change(repo, number, &given([("title", title.as_deref()), ("description", body)]))
+    fn edit(
+        &self,
+        client: &ProjectClient,
+        number: u64,
+        title: Option<String>,
+        body: Option<&str>,
+    ) -> Result<(), ApiError> {
+        update_merge_request(client, number, &json_object([("title", title.as_deref()), ("description", body)]))
     }
 
-    fn set_open(&self, repo: &Repo, number: u64, is_open: bool) -> Result<(), Fault> {
-        change(repo, number, &json!({"state_event": if is_open { "reopen" } else { "close" }}))
+    fn set_open(&self, client: &ProjectClient, number: u64, is_open: bool) -> Result<(), ApiError> {
+        update_merge_request(client, number, &json!({"state_event": if is_open { "reopen" } else { "close" }}))
     }
 
-    fn request_reviewers(&self, repo: &Repo, pull: &PullRequest, reviewers: &[String]) -> Result<(), Fault> {
-        let user = |name: &String| {
-            let found = repo.http.send(
+    fn request_reviewers(
+        &self,
+        client: &ProjectClient,
+        pull: &PullRequest,
+        reviewers: &[String],
+    ) -> Result<(), ApiError> {
+        let user_id = |name: &String| {
+            let found = client.http.send(
                 Method::GET,
                 &format!("users?username={}", percent::segment(name)),
                 &Value::Null,
                 true,
             )?;
-            let unknown = || Fault::new(Reason::Rejected, format!("there is no user `{name}` to ask for a review"));
-            number(found.get(0).ok_or_else(unknown)?, "id")
+            let unknown =
+                || ApiError::new(ApiErrorKind::Rejected, format!("there is no user `{name}` to ask for a review"));
+            number_field(found.get(0).ok_or_else(unknown)?, "id")
         };
-        let ids: Vec<u64> = pull.reviewers.iter().chain(reviewers).map(user).collect::<Result<_, Fault>>()?;
-        change(repo, pull.number, &json!({"reviewer_ids": ids}))
+        let ids: Vec<u64> = pull.reviewers.iter().chain(reviewers).map(user_id).collect::<Result<_, ApiError>>()?;
+        update_merge_request(client, pull.number, &json!({"reviewer_ids": ids}))
     }
 
-    fn comments(&self, pull: u64) -> String {
+    fn comments_path(&self, pull: u64) -> String {
         format!("merge_requests/{pull}/notes")
     }
 
-    fn comment(&self, pull: u64, comment: u64) -> (Method, String) {
+    fn comment_endpoint(&self, pull: u64, comment: u64) -> (Method, String) {
         (Method::PUT, format!("merge_requests/{pull}/notes/{comment}"))
     }
 }
 
-/// Sets fields of a merge request.
-fn change(repo: &Repo, number: u64, body: &Value) -> Result<(), Fault> {
-    repo.send(Method::PUT, &format!("merge_requests/{number}"), body)
+fn update_merge_request(client: &ProjectClient, number: u64, body: &Value) -> Result<(), ApiError> {
+    client.send(Method::PUT, &format!("merge_requests/{number}"), body)
 }
 
-/// Returns a text in which no line outside a fence is a command.
-fn inert(text: &str) -> String {
-    let command = |line: &str| {
+/// Escapes the slash of each line that looks like a quick action, except in fenced code blocks.
+fn escape_quick_actions(text: &str) -> String {
+    let is_quick_action = |line: &str| {
         let word = line.trim_start().strip_prefix('/').unwrap_or_default();
         word.starts_with(|c: char| c.is_ascii_alphabetic())
     };
     let mut fence = None;
     let mut lines = Vec::new();
     for line in text.split('\n') {
-        let mark = ["```", "~~~"].into_iter().find(|mark| line.trim_start().starts_with(mark));
-        match (fence, mark) {
-            (None, Some(_)) => fence = mark,
-            (Some(open), Some(mark)) if open == mark => fence = None,
+        let delimiter = ["```", "~~~"].into_iter().find(|delimiter| line.trim_start().starts_with(delimiter));
+        match (fence, delimiter) {
+            (None, Some(_)) => fence = delimiter,
+            (Some(open), Some(delimiter)) if open == delimiter => fence = None,
             _ => {}
         }
-        let acts = fence.is_none() && command(line);
-        lines.push(if acts { line.replacen('/', "\\/", 1) } else { line.to_owned() });
+        let needs_escape = fence.is_none() && is_quick_action(line);
+        lines.push(if needs_escape { line.replacen('/', "\\/", 1) } else { line.to_owned() });
     }
     lines.join("\n")
 }
 
-fn pull(item: &Value) -> Result<PullRequest, Fault> {
+fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
     let commit = ["merge_commit_sha", "squash_commit_sha", "sha"].into_iter().find_map(|field| item[field].as_str());
-    let (title, has_word) = undrafted(&text(item, "title"), Kind::GitLab.traits().draft_words);
-    let state = match text(item, "state").as_str() {
+    let (title, has_draft_prefix) =
+        strip_draft_prefix(&string_field(item, "title"), Kind::GitLab.profile().draft_prefixes);
+    let state = match string_field(item, "state").as_str() {
         "merged" => State::Merged { commit: commit.map(str::to_owned) },
-        // Locked while it is being merged.
-        "opened" | "locked" if item["draft"].as_bool().unwrap_or(has_word) => State::Draft,
+        // A merge request is `locked` while it is being merged.
+        "opened" | "locked" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => State::Draft,
         "opened" | "locked" => State::Open,
         _ => State::Closed,
     };
     Ok(PullRequest {
-        number: number(item, "iid")?,
-        url: text(item, "web_url"),
+        number: number_field(item, "iid")?,
+        url: string_field(item, "web_url"),
         title,
-        body: text(item, "description"),
+        body: string_field(item, "description"),
         state,
-        head: text(item, "source_branch"),
-        base: text(item, "target_branch"),
+        head: string_field(item, "source_branch"),
+        base: string_field(item, "target_branch"),
         labels: item["labels"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect(),
-        reviewers: texts(&item["reviewers"], "username"),
-        author: author(&item["author"]),
+        reviewers: string_fields(&item["reviewers"], "username"),
+        author: parse_author(&item["author"]),
         is_ours: false,
     })
 }

@@ -1,7 +1,6 @@
-//! Requests to one forge: the token, the deadlines, the retries, the size. What comes back is JSON, or a fault.
+//! A blocking JSON client for one forge, with authentication, time and size limits, retries and pagination.
 //!
-//! Redirects are not followed and addresses in answers are not used: the token goes to the one API and nowhere else.
-//! No async leaves this room: it holds one runtime and waits.
+//! It follows neither redirects nor URLs in responses, so the token is sent only to the configured API.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};
@@ -14,7 +13,7 @@ use tokio::runtime::Runtime;
 use tokio::time::{sleep, timeout_at};
 
 use super::detect::{Project, is_loopback};
-use super::fault::{self, Fault, Reason, Retry};
+use super::error::{self, ApiError, ApiErrorKind, Retry};
 use super::retry;
 use super::token::Token;
 use super::transport;
@@ -22,27 +21,25 @@ use crate::failure::{Failure, outside, refused};
 use crate::http_client;
 use crate::redact::Redactor;
 
-/// How large an answer may be, in MiB.
-const LARGEST: usize = 64;
-/// How many pages are read before a list counts as endless.
-const PAGES: u32 = 400;
-const CONNECT: Duration = Duration::from_secs(10);
-/// How many times as long as one request all may take, waiting for rate limits included: one may be late twice, and answer
-/// then.
-const RUN: u32 = 3;
+const MAX_RESPONSE_MIB: usize = 64;
+/// The page limit, which guards against a list that never ends.
+const MAX_PAGES: u32 = 400;
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time limit for all requests and waits together, as a multiple of the limit for one request.
+const TOTAL_TIMEOUT_FACTOR: u32 = 3;
 
-pub(super) struct Http {
-    /// `None` only while it is dropped.
+pub(super) struct HttpClient {
+    /// `None` only during `drop`.
     runtime: Option<Runtime>,
     client: Client,
     api: Url,
     host: String,
     redactor: Redactor,
-    end: Instant,
-    /// How long one request may take, from the connection to the end of the answer.
-    call: Duration,
-    /// Whether the forge took the token.
-    is_known: Cell<bool>,
+    deadline: Instant,
+    /// The time limit for one request, from connecting to the end of the response.
+    request_timeout: Duration,
+    /// Whether any request has succeeded.
+    has_succeeded: Cell<bool>,
     page_size: (&'static str, &'static str),
 }
 
@@ -55,157 +52,179 @@ struct Request<'a> {
 }
 
 #[derive(Debug)]
-pub(super) struct Answer {
+pub(super) struct ApiResponse {
     pub(super) code: u16,
     /// The media type, without parameters.
-    pub(super) media: String,
+    pub(super) media_type: String,
     /// How long the forge asks to wait.
     pub(super) wait: Option<Duration>,
-    pub(super) is_limited: bool,
-    /// Whether the forge took the token before.
-    pub(super) was_known: bool,
+    pub(super) is_rate_limited: bool,
+    /// Whether an earlier request with the same token succeeded.
+    pub(super) token_worked_before: bool,
     pub(super) has_next_page: bool,
-    /// How many items all pages have, if the forge says so.
+    /// The number of items on all pages, or 0 if the forge does not report it.
     pub(super) total: usize,
     pub(super) body: Vec<u8>,
 }
 
-impl Http {
-    /// Makes the client; asks nothing.
-    pub(super) fn new(project: &Project, token: &Token, call: Duration) -> Result<Self, Failure> {
+impl HttpClient {
+    /// Creates the client without sending a request.
+    pub(super) fn new(project: &Project, token: &Token, request_timeout: Duration) -> Result<Self, Failure> {
         let api = Url::parse(&format!("{}/", project.api))
             .map_err(|error| refused(format!("`{}` is not the address of an API: {error}", project.api)))?;
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let started = Instant::now();
         Ok(Self {
             runtime: Some(runtime.map_err(|error| outside(format!("no runtime for the forge: {error}")))?),
-            client: client(&api, headers(project, token)?, call)?,
+            client: build_client(&api, default_headers(project, token)?, request_timeout)?,
             host: project.host().to_owned(),
             api,
             redactor: Redactor::new([token.secret.expose_secret()]),
-            end: started.checked_add(call.saturating_mul(RUN)).unwrap_or(started),
-            call,
-            is_known: Cell::new(false),
-            page_size: project.kind.traits().page_size,
+            deadline: started.checked_add(request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR)).unwrap_or(started),
+            request_timeout,
+            has_succeeded: Cell::new(false),
+            page_size: project.kind.profile().page_size,
         })
     }
 
-    /// Sends a request to a path below the API and returns what the answer holds.
-    pub(super) fn send(&self, method: Method, path: &str, body: &Value, is_idempotent: bool) -> Result<Value, Fault> {
+    /// Sends a request to a path relative to the API root, and returns the JSON response.
+    pub(super) fn send(
+        &self,
+        method: Method,
+        path: &str,
+        body: &Value,
+        is_idempotent: bool,
+    ) -> Result<Value, ApiError> {
         let request = Request { method, url: self.url(path), body, is_idempotent };
-        fault::value(&self.answer(&request)?, &self.shown(&request.method, &request.url), &self.redactor)
+        error::parse_response(
+            &self.send_with_retries(&request)?,
+            &self.describe_request(&request.method, &request.url),
+            &self.redactor,
+        )
     }
 
     /// Reads every page of a list.
-    pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, Fault> {
-        let mut all = Vec::new();
-        let shown = self.shown(&Method::GET, &self.url(path));
-        for page in 1..=PAGES {
+    pub(super) fn list(&self, path: &str, query: &[(&str, &str)]) -> Result<Vec<Value>, ApiError> {
+        let mut all_items = Vec::new();
+        let description = self.describe_request(&Method::GET, &self.url(path));
+        for page in 1..=MAX_PAGES {
             let mut url = self.url(path);
-            // The number, not the address that the answer names: that one may be of another host.
+
+            // Count pages instead of following the `Link` header, which could point to another host.
             url.query_pairs_mut().extend_pairs(query).extend_pairs([self.page_size, ("page", &page.to_string())]);
             let request = Request { method: Method::GET, url, body: &Value::Null, is_idempotent: true };
-            let answer = self.answer(&request)?;
-            let Value::Array(items) = fault::value(&answer, &shown, &self.redactor)? else {
-                return Err(Fault::new(Reason::Garbled, format!("{shown} returned no list")));
+            let response = self.send_with_retries(&request)?;
+            let Value::Array(items) = error::parse_response(&response, &description, &self.redactor)? else {
+                return Err(ApiError::new(ApiErrorKind::InvalidResponse, format!("{description} returned no list")));
             };
             let is_empty = items.is_empty();
-            all.extend(items);
-            // Gitea's lists of labels name no next page, only how many labels there are.
-            if !answer.has_next_page && (is_empty || answer.total <= all.len()) {
-                return Ok(all);
+            all_items.extend(items);
+
+            // Gitea's label lists have no `Link` header, only a total count.
+            if !response.has_next_page && (is_empty || response.total <= all_items.len()) {
+                return Ok(all_items);
             }
         }
-        Err(Fault::new(Reason::Garbled, format!("{shown} has more than {PAGES} pages")))
+        Err(ApiError::new(ApiErrorKind::InvalidResponse, format!("{description} has more than {MAX_PAGES} pages")))
     }
 
-    /// Sends a request, again if that helps and does no harm, until it is answered or its time is over.
-    fn answer(&self, request: &Request<'_>) -> Result<Answer, Fault> {
+    /// Sends a request, and retries it while that is safe and the deadline allows.
+    fn send_with_retries(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
         self.runtime.as_ref().expect("the runtime is there until the drop").block_on(async {
-            let mut repeated = 0;
+            let mut retries = 0;
             loop {
-                let outcome = self.once(request).await;
-                // One that never answered is not waited for as long as one that is starting again.
-                let most = if self.is_known.get() { retry::REPETITIONS } else { retry::FIRST_CALL };
-                let pause = retry::after(&outcome, request.is_idempotent, repeated).filter(|_| repeated < most);
+                let outcome = self.send_once(request).await;
+
+                // A forge that has responded before may be restarting, so it gets more retries.
+                let max_retries =
+                    if self.has_succeeded.get() { retry::MAX_RETRIES } else { retry::MAX_INITIAL_RETRIES };
+                let delay =
+                    retry::retry_delay(&outcome, request.is_idempotent, retries).filter(|_| retries < max_retries);
                 let is_in_time =
-                    |pause: &Duration| Instant::now().checked_add(*pause).is_some_and(|then| then < self.end);
-                let Some(pause) = pause.filter(is_in_time) else { break outcome };
+                    |delay: &Duration| Instant::now().checked_add(*delay).is_some_and(|then| then < self.deadline);
+                let Some(delay) = delay.filter(is_in_time) else { break outcome };
                 let _wait = tracing::info_span!("wait before the forge is asked again");
-                sleep(pause).await;
-                repeated += 1;
+                sleep(delay).await;
+                retries += 1;
             }
         })
     }
 
-    /// Sends a request once and reads the whole answer.
-    async fn once(&self, request: &Request<'_>) -> Result<Answer, Fault> {
-        let _call = tracing::info_span!("forge", call = %self.shown(&request.method, &request.url));
-        let until = Instant::now().checked_add(self.call).map_or(self.end, |until| until.min(self.end));
+    async fn send_once(&self, request: &Request<'_>) -> Result<ApiResponse, ApiError> {
+        let _call = tracing::info_span!("forge", call = %self.describe_request(&request.method, &request.url));
+        let deadline = Instant::now()
+            .checked_add(self.request_timeout)
+            .map_or(self.deadline, |deadline| deadline.min(self.deadline));
         let exchange = async {
-            let mut sent = self.client.request(request.method.clone(), request.url.clone());
+            let mut builder = self.client.request(request.method.clone(), request.url.clone());
             if !request.body.is_null() {
-                sent = sent.header("content-type", "application/json").body(request.body.to_string());
+                builder = builder.header("content-type", "application/json").body(request.body.to_string());
             }
-            self.read(sent.send().await.map_err(|error| transport::unsent(&error, &self.host))?).await
+            self.read_response(builder.send().await.map_err(|error| transport::connection_error(&error, &self.host))?)
+                .await
         };
-        timeout_at(until.into(), exchange).await.unwrap_or_else(|_| Err(self.late(request)))
+        timeout_at(deadline.into(), exchange).await.unwrap_or_else(|_| Err(self.timeout_error(request)))
     }
 
-    async fn read(&self, mut response: reqwest::Response) -> Result<Answer, Fault> {
+    async fn read_response(&self, mut response: reqwest::Response) -> Result<ApiResponse, ApiError> {
         let header = |name: &str| response.headers().get(name).and_then(|value| value.to_str().ok());
-        let media = header("content-type").and_then(|media| media.split(';').next()).unwrap_or_default().trim();
+        let media_type =
+            header("content-type").and_then(|media_type| media_type.split(';').next()).unwrap_or_default().trim();
         let has_next_page = header("link").is_some_and(|link| link.contains("rel=\"next\""));
         let total = header("x-total-count").and_then(|count| count.parse().ok()).unwrap_or_default();
         let code = response.status().as_u16();
-        let media = media.to_ascii_lowercase();
-        let wait = retry::wait(header);
+        let media_type = media_type.to_ascii_lowercase();
+        let wait = retry::requested_wait(header);
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|_| transport::cut(&self.host))? {
-            if body.len() + chunk.len() > LARGEST << 20 {
-                let fact = format!("an answer of `{}` is larger than {LARGEST} MiB", self.host);
-                return Err(Fault::new(Reason::Garbled, fact));
+        while let Some(chunk) = response.chunk().await.map_err(|_| transport::interrupted_response_error(&self.host))? {
+            if body.len() + chunk.len() > MAX_RESPONSE_MIB << 20 {
+                let message = format!("an answer of `{}` is larger than {MAX_RESPONSE_MIB} MiB", self.host);
+                return Err(ApiError::new(ApiErrorKind::InvalidResponse, message));
             }
             body.extend_from_slice(&chunk);
         }
-        let (is_limited, wait) = retry::limit(code, wait, &body);
-        let was_known = self.is_known.replace(self.is_known.get() || (200..300).contains(&code));
-        Ok(Answer { code, media, wait, is_limited, was_known, has_next_page, total, body })
+        let (is_rate_limited, wait) = retry::detect_rate_limit(code, wait, &body);
+        let token_worked_before = self.has_succeeded.replace(self.has_succeeded.get() || (200..300).contains(&code));
+        Ok(ApiResponse { code, media_type, wait, is_rate_limited, token_worked_before, has_next_page, total, body })
     }
 
-    /// The fault of a request that was not answered in time: its own, or that of the run.
-    fn late(&self, request: &Request<'_>) -> Fault {
-        let fact = if Instant::now() >= self.end {
-            let seconds = self.call.saturating_mul(RUN).as_secs_f64();
-            format!("{} got no answer within {seconds} s", self.shown(&request.method, &request.url))
+    /// Returns the error for reaching the request timeout or the overall deadline.
+    fn timeout_error(&self, request: &Request<'_>) -> ApiError {
+        let message = if Instant::now() >= self.deadline {
+            let seconds = self.request_timeout.saturating_mul(TOTAL_TIMEOUT_FACTOR).as_secs_f64();
+            format!("{} got no answer within {seconds} s", self.describe_request(&request.method, &request.url))
         } else {
-            format!("`{}` did not answer completely within {} s", self.host, self.call.as_secs_f64())
+            format!("`{}` did not answer completely within {} s", self.host, self.request_timeout.as_secs_f64())
         };
-        Fault { retry: Retry::IfIdempotent, ..Fault::new(Reason::TimedOut, fact) }
+        ApiError { retry: Retry::IfIdempotent, ..ApiError::new(ApiErrorKind::TimedOut, message) }
     }
 
     fn url(&self, path: &str) -> Url {
         self.api.join(path).expect("paths are percent-encoded")
     }
 
-    /// Returns a request as messages name it, without its query.
-    fn shown(&self, method: &Method, url: &Url) -> String {
+    /// Formats a request for messages, without its query string.
+    fn describe_request(&self, method: &Method, url: &Url) -> String {
         format!("`{} {}` on `{}`", method, self.redactor.text(url.path()), self.host)
     }
 }
 
-impl Drop for Http {
+impl Drop for HttpClient {
     fn drop(&mut self) {
-        // A name that is still being resolved must not hold up the end of the program.
+        // A pending DNS lookup must not delay the exit of the program.
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
     }
 }
 
-fn client(api: &Url, headers: HeaderMap, call: Duration) -> Result<Client, Failure> {
-    let builder = http_client::builder().default_headers(headers).referer(false).connect_timeout(CONNECT.min(call));
-    // What is on this machine is not asked through a proxy; what is not encrypted needs no certificates.
+fn build_client(api: &Url, headers: HeaderMap, request_timeout: Duration) -> Result<Client, Failure> {
+    let builder = http_client::builder()
+        .default_headers(headers)
+        .referer(false)
+        .connect_timeout(CONNECT_TIMEOUT.min(request_timeout));
+
+    // Loopback addresses bypass the proxy, and plain HTTP has to work without CA certificates.
     let builder = if api.host_str().is_some_and(is_loopback) { builder.no_proxy() } else { builder };
     let builder = if api.scheme() == "http" { builder.tls_certs_only([]) } else { builder };
     builder.build().map_err(|_| {
@@ -214,12 +233,12 @@ fn client(api: &Url, headers: HeaderMap, call: Duration) -> Result<Client, Failu
     })
 }
 
-fn headers(project: &Project, token: &Token) -> Result<HeaderMap, Failure> {
-    let traits = project.kind.traits();
-    let (name, before) = traits.token_header;
-    let mut value = HeaderValue::from_str(&format!("{before}{}", token.secret.expose_secret()))
+fn default_headers(project: &Project, token: &Token) -> Result<HeaderMap, Failure> {
+    let profile = project.kind.profile();
+    let (name, prefix) = profile.token_header;
+    let mut value = HeaderValue::from_str(&format!("{prefix}{}", token.secret.expose_secret()))
         .map_err(|_| refused(format!("`{}` has characters that no token has", token.variable)))?;
     value.set_sensitive(true);
-    let fixed = traits.headers.iter().map(|(name, value)| (*name, HeaderValue::from_static(value)));
+    let fixed = profile.headers.iter().map(|(name, value)| (*name, HeaderValue::from_static(value)));
     Ok(fixed.chain([(name, value)]).map(|(name, value)| (HeaderName::from_static(name), value)).collect())
 }

@@ -1,5 +1,6 @@
-//! What differs between forges, in one table. A new forge is a row here, its [`Api`] in a file of its own, and a value of
-//! `--forge`.
+//! The supported forges and their constants.
+//!
+//! To add a forge, add a variant, its profile, and an implementation of [`Api`] in a new file.
 
 use super::api::Api;
 use super::gitea::Gitea;
@@ -7,6 +8,7 @@ use super::github::GitHub;
 use super::gitlab::GitLab;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
+// RENAME: ForgeKind
 pub enum Kind {
     /// GitHub, Enterprise included.
     #[value(name = "github")]
@@ -19,78 +21,79 @@ pub enum Kind {
     Gitea,
 }
 
-pub(super) struct Traits {
+pub(super) struct ForgeProfile {
     pub(super) name: &'static str,
-    /// Public hosts.
+    /// The hosts of the well-known public instances.
     pub(super) hosts: &'static [&'static str],
-    /// Words in the names of other hosts.
-    pub(super) host_words: &'static [&'static str],
-    /// Variables of a pipeline with the address of the site, and with that of its API.
-    pub(super) variables: [&'static str; 2],
-    /// Where the API lies below the site.
+    /// Keywords that identify a self-hosted instance by its host name.
+    pub(super) host_keywords: &'static [&'static str],
+    /// The CI variables that hold the web URL and the API URL.
+    pub(super) url_variables: [&'static str; 2],
+    /// The path of the API, relative to the web URL.
     pub(super) api_path: &'static str,
-    /// The most bytes of the text of a pull request or a comment.
+    /// The maximum size of a description or a comment, in bytes.
     pub(super) text_limit: usize,
+    /// The name and the value of the query parameter that sets the page size.
     pub(super) page_size: (&'static str, &'static str),
-    /// The header of the token, and what stands before it there.
+    /// The name of the authentication header, and the prefix of the token in its value.
     pub(super) token_header: (&'static str, &'static str),
     pub(super) headers: &'static [(&'static str, &'static str)],
-    /// What the token needs to be allowed.
+    /// The permissions that the token needs, as shown in hints.
     pub(super) permissions: &'static str,
-    /// Words before the title of a draft; the first one is written. None if drafts have a field of their own.
-    pub(super) draft_words: &'static [&'static str],
+    /// Title prefixes that mark a draft. leeward writes the first one. Empty if the API has a draft field instead.
+    pub(super) draft_prefixes: &'static [&'static str],
     pub(super) api: &'static dyn Api,
 }
 
-static GITHUB: Traits = Traits {
+static GITHUB: ForgeProfile = ForgeProfile {
     name: "GitHub",
     hosts: &["github.com"],
-    host_words: &["github"],
-    variables: ["GITHUB_SERVER_URL", "GITHUB_API_URL"],
+    host_keywords: &["github"],
+    url_variables: ["GITHUB_SERVER_URL", "GITHUB_API_URL"],
     api_path: "api/v3",
     text_limit: 65_536,
     page_size: ("per_page", "100"),
     token_header: ("authorization", "Bearer "),
     headers: &[("accept", "application/vnd.github+json"), ("x-github-api-version", "2022-11-28")],
     permissions: "permissions: {contents: write, pull-requests: write}",
-    draft_words: &[],
+    draft_prefixes: &[],
     api: &GitHub,
 };
 
-static GITLAB: Traits = Traits {
+static GITLAB: ForgeProfile = ForgeProfile {
     name: "GitLab",
     hosts: &["gitlab.com"],
-    host_words: &["gitlab"],
-    variables: ["CI_SERVER_URL", "CI_API_V4_URL"],
+    host_keywords: &["gitlab"],
+    url_variables: ["CI_SERVER_URL", "CI_API_V4_URL"],
     api_path: "api/v4",
     text_limit: 1_000_000,
     page_size: ("per_page", "100"),
     token_header: ("private-token", ""),
     headers: &[("accept", "application/json")],
     permissions: "scope `api`, role Developer",
-    draft_words: &["Draft: ", "[Draft] ", "(Draft) "],
+    draft_prefixes: &["Draft: ", "[Draft] ", "(Draft) "],
     api: &GitLab,
 };
 
-static GITEA: Traits = Traits {
+static GITEA: ForgeProfile = ForgeProfile {
     name: "Gitea",
     hosts: &["codeberg.org", "gitea.com"],
-    host_words: &["gitea", "forgejo"],
-    variables: ["GITEA_SERVER_URL", ""],
+    host_keywords: &["gitea", "forgejo"],
+    url_variables: ["GITEA_SERVER_URL", ""],
     api_path: "api/v1",
     text_limit: 1_000_000,
     page_size: ("limit", "50"),
     token_header: ("authorization", "token "),
     headers: &[("accept", "application/json")],
     permissions: "scopes `write:repository`, `write:issue`, `read:user`, and its user write access",
-    draft_words: &["WIP: ", "WIP:", "[WIP] ", "[WIP]"],
+    draft_prefixes: &["WIP: ", "WIP:", "[WIP] ", "[WIP]"],
     api: &Gitea,
 };
 
 impl Kind {
     pub(super) const ALL: [Self; 3] = [Self::GitHub, Self::GitLab, Self::Gitea];
 
-    pub(super) fn traits(self) -> &'static Traits {
+    pub(super) fn profile(self) -> &'static ForgeProfile {
         match self {
             Self::GitHub => &GITHUB,
             Self::GitLab => &GITLAB,
@@ -98,8 +101,9 @@ impl Kind {
         }
     }
 
-    /// Returns the most bytes of the text of a pull request or a comment.
+    /// Returns the maximum size of a description or a comment, in bytes.
+    // RENAME: max_text_bytes
     pub fn limit(self) -> usize {
-        self.traits().text_limit
+        self.profile().text_limit
     }
 }

@@ -1,8 +1,8 @@
-//! The forge: pull requests and comments on GitHub, GitLab, Gitea and Forgejo. The only room that knows their HTTP APIs.
+//! The forge adapter: manages pull requests and comments on GitHub, GitLab, Gitea and Forgejo.
 //!
-//! Texts come in, what is on the forge comes out. A rerun writes nothing that is there already; what people wrote stays.
-//! What differs between forges is in `kind`, and in a file of each. Must never send a token to another host, nor let it
-//! into an error, a log or an address.
+//! Operations are idempotent and keep the text that users wrote. A token is sent only to the host that it is meant
+//! for, and never appears in an error, a log or a URL. The differences between forges are in `kind` and in one
+//! module per forge.
 
 mod api;
 mod body;
@@ -10,67 +10,68 @@ mod close;
 mod comments;
 mod detect;
 mod environment;
-mod fault;
+mod error;
 mod find;
 mod gitea;
 mod github;
 mod gitlab;
 mod http;
-mod keep;
 mod kind;
-mod pull;
+mod open_or_update;
 mod retry;
 mod token;
 mod transport;
+mod types;
 
 use std::cell::OnceCell;
 use std::time::Duration;
 
 use crate::failure::Failure;
-use api::{Api, Repo};
+use api::{Api, ProjectClient};
 pub use detect::Project;
 pub use environment::Environment;
-use fault::{Fault, hint};
-use find::Me;
-use http::Http;
+use error::{ApiError, default_hint};
+use find::TokenUser;
+use http::HttpClient;
 pub use kind::Kind;
-pub use pull::{Author, Commented, Did, Draft, Kept, Marker, Past, PullRequest, State};
 pub use token::Token;
+pub use types::{Author, Commented, Did, Draft, Kept, Marker, Past, PullRequest, State};
 
-/// What the marks around leeward's part of a pull request take of its text at most, in bytes.
+/// The number of bytes reserved for the hidden markers in a pull request description.
+// RENAME: MARKER_BYTES
 pub const FRAME: usize = 512;
 
-/// One project on a forge, asked with one token.
+/// An authenticated client for one project on a forge.
 pub struct Forge {
     pub project: Project,
     token: Token,
-    repo: Repo,
-    me: OnceCell<Me>,
+    client: ProjectClient,
+    token_user: OnceCell<TokenUser>,
 }
 
 impl Forge {
-    /// Makes the client for a project, whose requests may each take so long; asks nothing.
-    pub fn connect(project: Project, token: Token, call: Duration) -> Result<Self, Failure> {
-        let http = Http::new(&project, &token, call)?;
+    /// Creates the client without sending a request.
+    pub fn connect(project: Project, token: Token, request_timeout: Duration) -> Result<Self, Failure> {
+        let http = HttpClient::new(&project, &token, request_timeout)?;
         let name = project.path.clone();
-        let path = project.kind.traits().api.project(&project.path);
-        Ok(Self { project, token, repo: Repo { http, name, path }, me: OnceCell::new() })
+        let path = project.kind.profile().api.project_path(&project.path);
+        Ok(Self { project, token, client: ProjectClient { http, name, path }, token_user: OnceCell::new() })
     }
 
-    /// Returns how many bytes leeward's part of a pull request may have.
+    /// Returns the maximum size of the generated part of a description, in bytes.
+    // RENAME: max_body_bytes
     pub fn body_room(&self) -> usize {
         self.project.kind.limit() - FRAME
     }
 
     fn api(&self) -> &'static dyn Api {
-        self.project.kind.traits().api
+        self.project.kind.profile().api
     }
 
-    /// Returns a fault as a failure with its hint.
-    fn failure(&self, fault: Fault) -> Failure {
-        let hint =
-            fault.failure.hint.clone().or_else(|| hint(&fault, &self.project, &self.token.variable).map(Into::into));
-        Failure { hint, ..fault.failure }
+    /// Converts an API error into a failure, and adds the default hint if it has none.
+    fn to_failure(&self, error: ApiError) -> Failure {
+        let hint = error.failure.hint.clone().or_else(|| default_hint(&error, &self.project, &self.token.variable));
+        Failure { hint, ..error.failure }
     }
 }
 

@@ -1,79 +1,85 @@
-//! Whether a request is sent again, and after how long: rate limits, restarts, broken connections. The forge's own clock is
-//! used if it names a time. Must never repeat what would make a second thing.
+//! Decides whether and when to retry a request after a rate limit, a server error or a connection failure.
+//!
+//! A request that could create a duplicate is not retried. Reset times are compared with the forge's `Date` header,
+//! so the local clock does not matter.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::fault::{Fault, Reason, Retry};
-use super::http::Answer;
+use super::error::{ApiError, ApiErrorKind, Retry};
+use super::http::ApiResponse;
 
-/// How often a request is repeated: with these pauses a forge may take some ten seconds to start again.
-pub(super) const REPETITIONS: u32 = 6;
-/// How often while the forge has not answered yet: some three seconds.
-pub(super) const FIRST_CALL: u32 = 4;
-/// The first pause; each later one is twice as long.
-const FIRST: Duration = Duration::from_millis(200);
-/// What GitHub asks to wait if a secondary limit names no time.
-const SECONDARY: Duration = Duration::from_mins(1);
+/// Enough retries to outlast a restart of about ten seconds.
+pub(super) const MAX_RETRIES: u32 = 6;
+/// The limit until the first request succeeds, about three seconds in total.
+pub(super) const MAX_INITIAL_RETRIES: u32 = 4;
+/// The delay doubles with each retry.
+const INITIAL_DELAY: Duration = Duration::from_millis(200);
+/// GitHub's recommended wait after a secondary rate limit that specifies no time.
+const SECONDARY_LIMIT_WAIT: Duration = Duration::from_mins(1);
 
-/// Returns how long to wait before a request is sent again; `None` if it is not.
-pub(super) fn after(outcome: &Result<Answer, Fault>, is_idempotent: bool, repeated: u32) -> Option<Duration> {
-    let (is_repeated, wait) = match outcome {
-        Ok(answer) => {
-            let is_repeated = match answer.code {
-                // What a limit refuses was not done.
-                _ if answer.is_limited => true,
-                // A forge that goes down says of a token it took a moment ago that it is wrong.
-                401 => answer.was_known,
-                500 => is_idempotent && repeated < 3,
+/// Returns the delay before the next attempt, or `None` if the request must not be retried.
+pub(super) fn retry_delay(
+    outcome: &Result<ApiResponse, ApiError>,
+    is_idempotent: bool,
+    retries: u32,
+) -> Option<Duration> {
+    let (should_retry, wait) = match outcome {
+        Ok(response) => {
+            let should_retry = match response.code {
+                // A rate-limited request was not carried out.
+                _ if response.is_rate_limited => true,
+                // A forge that is shutting down can reject a token that it has just accepted.
+                401 => response.token_worked_before,
+                500 => is_idempotent && retries < 3,
                 502..=504 => is_idempotent,
                 _ => false,
             };
-            (is_repeated, answer.wait.unwrap_or_default())
+            (should_retry, response.wait.unwrap_or_default())
         }
-        Err(fault) => {
-            let is_repeated = match fault.retry {
+        Err(error) => {
+            let should_retry = match error.retry {
                 Retry::Always => true,
-                // One that was slow twice is slow.
-                Retry::IfIdempotent => is_idempotent && (fault.reason != Reason::TimedOut || repeated == 0),
+                // A timeout is retried only if it was the first attempt.
+                Retry::IfIdempotent => is_idempotent && (error.kind != ApiErrorKind::TimedOut || retries == 0),
                 Retry::Never => false,
             };
-            (is_repeated, Duration::ZERO)
+            (should_retry, Duration::ZERO)
         }
     };
-    is_repeated.then(|| wait.max(FIRST * 2_u32.pow(repeated)))
+    should_retry.then(|| wait.max(INITIAL_DELAY * 2_u32.pow(retries)))
 }
 
-/// Returns how long the headers of an answer ask to wait.
-pub(super) fn wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Option<Duration> {
-    let date = header("date").and_then(time);
+/// Returns the wait that the `Retry-After` or rate limit headers request.
+pub(super) fn requested_wait<'a>(header: impl Fn(&str) -> Option<&'a str>) -> Option<Duration> {
+    let date = header("date").and_then(parse_http_date);
     let until = |then: Timestamp| date.map(|now| Duration::try_from(then.duration_since(now)).unwrap_or_default());
-    let after = header("retry-after").map(str::trim).and_then(|text| match text.parse() {
+    let retry_after = header("retry-after").map(str::trim).and_then(|text| match text.parse() {
         Ok(seconds) => Some(Duration::from_secs(seconds)),
-        Err(_) => until(time(text)?),
+        Err(_) => until(parse_http_date(text)?),
     });
-    let first = |names: [&str; 2]| names.into_iter().find_map(&header);
-    let is_spent = first(["x-ratelimit-remaining", "ratelimit-remaining"]) == Some("0");
-    let reset = first(["x-ratelimit-reset", "ratelimit-reset"]).filter(|_| is_spent);
+    let first_header = |names: [&str; 2]| names.into_iter().find_map(&header);
+    let is_exhausted = first_header(["x-ratelimit-remaining", "ratelimit-remaining"]) == Some("0");
+    let reset = first_header(["x-ratelimit-reset", "ratelimit-reset"]).filter(|_| is_exhausted);
     let reset = reset.and_then(|text| Timestamp::from_second(text.trim().parse().ok()?).ok()).and_then(until);
-    // A second more: the forge's clock is only told to the second.
-    after.or(reset.map(|wait| wait.saturating_add(Duration::from_secs(1))))
+
+    // Add a second, because the timestamps are only precise to the second.
+    retry_after.or(reset.map(|wait| wait.saturating_add(Duration::from_secs(1))))
 }
 
-/// Returns whether an answer is a rate limit's, and how long to wait.
-pub(super) fn limit(code: u16, wait: Option<Duration>, body: &[u8]) -> (bool, Option<Duration>) {
+/// Returns whether a response reports a rate limit, and how long to wait. GitHub also uses 403 for rate limits.
+pub(super) fn detect_rate_limit(code: u16, wait: Option<Duration>, body: &[u8]) -> (bool, Option<Duration>) {
     if code != 403 {
         return (code == 429, wait);
     }
-    let says = String::from_utf8_lossy(&body[..body.len().min(4096)]).to_ascii_lowercase();
-    let is_secondary = says.contains("secondary rate limit") || says.contains("abuse detection");
-    let is_limited = wait.is_some() || is_secondary || says.contains("rate limit exceeded");
-    (is_limited, wait.or(is_secondary.then_some(SECONDARY)))
+    let body_text = String::from_utf8_lossy(&body[..body.len().min(4096)]).to_ascii_lowercase();
+    let is_secondary = body_text.contains("secondary rate limit") || body_text.contains("abuse detection");
+    let is_rate_limited = wait.is_some() || is_secondary || body_text.contains("rate limit exceeded");
+    (is_rate_limited, wait.or(is_secondary.then_some(SECONDARY_LIMIT_WAIT)))
 }
 
-/// Returns a time as HTTP writes it.
-fn time(text: &str) -> Option<Timestamp> {
+fn parse_http_date(text: &str) -> Option<Timestamp> {
     jiff::fmt::rfc2822::parse(text).ok().map(|zoned| zoned.timestamp())
 }
 

@@ -1,5 +1,6 @@
-//! leeward's own branches: where they stand here and at the remotes, who has them checked out, and the one write that
-//! counts, a compare-and-swap. Must never move a branch that moved meanwhile, and never remove a lock.
+//! Reads and moves proposal branches, which are named `leeward/<incident>/<stage>`.
+//!
+//! A branch moves only by compare-and-swap, so a concurrent update is never lost. Lock files are never removed.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -7,53 +8,68 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use git2::{ErrorCode, Oid};
 
-use super::fault::fault;
+use super::error::git_error;
+use super::hints;
 use super::open::Repository;
 use super::revision::Commit;
 use crate::failure::{Failure, outside, refused};
-use crate::model::shell::quoted;
+use crate::suggestion::{SuggestedCommand, quoted};
 
-/// The context of a failure that another run in the same repository caused: it was at the branch.
+/// Error context for a branch that another process locked or moved. The caller can try again.
 #[derive(Debug, thiserror::Error)]
 #[error("failed to move branch `{0}`")]
-pub(super) struct Contended(String);
+pub(super) struct BranchContention(String);
 
-/// Where a branch stands.
+/// The state of a proposal branch before a commit is added.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct BranchHeads {
-    /// The local branch, which a write expects unchanged.
+    /// The tip of the local branch, which is the expected value for the compare-and-swap.
     pub(super) local: Option<Oid>,
-    /// The commit to go on from; `None` where there is none, or where all of it is in the base.
-    pub(super) open: Option<Oid>,
+    /// The local or published tip to build on. `None` if the branch is missing or fully merged.
+    pub(super) unmerged: Option<Oid>,
+}
+
+/// A branch tip with the name that error messages use for it.
+#[derive(Clone)]
+struct NamedTip {
+    name: String,
+    id: Oid,
+}
+
+struct WorkTree {
+    git_folder: PathBuf,
+    path: PathBuf,
 }
 
 impl Repository {
-    /// Returns the branches `leeward/<incident>/<stage>`, here or last seen at a remote, with their commits, sorted.
+    /// Returns the local and remote-tracking proposal branches with their tips, sorted by name.
     pub fn leeward_branches(&self) -> anyhow::Result<Vec<(String, Commit)>> {
-        let mut folders = vec!["refs/heads/".to_owned()];
-        folders.extend(self.remotes()?.iter().map(|remote| format!("refs/remotes/{remote}/")));
-        let mut found: BTreeMap<String, Commit> = BTreeMap::new();
-        for folder in folders {
-            for name in self.names_of(&format!("{folder}leeward/*"))? {
-                let branch = name.trim_start_matches(folder.as_str());
+        let mut prefixes = vec!["refs/heads/".to_owned()];
+        prefixes.extend(self.remotes()?.iter().map(|remote| format!("refs/remotes/{remote}/")));
+        let mut tips: BTreeMap<String, Commit> = BTreeMap::new();
+        for prefix in prefixes {
+            for name in self.reference_names(&format!("{prefix}leeward/*"))? {
+                let branch = name.trim_start_matches(prefix.as_str());
                 if branch.split('/').count() != 3 {
                     continue;
                 }
-                let tip = self.peeled(&name)?;
-                // What is published counts for more than what stands here, unless that goes on from it.
-                let is_newer = match found.get(branch) {
+                let tip = self.reference_commit(&name)?;
+
+                // A published tip replaces the local one, unless the local branch contains it.
+                let is_newer = match tips.get(branch) {
                     None => true,
                     Some(known) => !self.is_ancestor(&tip, known)?,
                 };
                 if is_newer {
-                    found.insert(branch.to_owned(), tip);
+                    tips.insert(branch.to_owned(), tip);
                 }
             }
         }
-        Ok(found.into_iter().collect())
+        Ok(tips.into_iter().collect())
     }
 
-    /// Returns the name of a branch that holds a commit: the branch itself, else where it was last seen at a remote.
+    /// Returns `REMOTE/BRANCH` if only a remote-tracking branch points to `commit`, and otherwise `branch`.
+    // RENAME: branch_name_at
     pub fn name_with(&self, branch: &str, commit: &Commit) -> anyhow::Result<String> {
         if self.tip(&format!("refs/heads/{branch}"))? != Some(commit.oid()?) {
             for remote in self.remotes()? {
@@ -66,86 +82,100 @@ impl Repository {
         Ok(branch.to_owned())
     }
 
-    /// Returns where a branch stands.
+    /// Chooses the commit to build on among the local and remote-tracking copies of a branch.
     ///
     /// # Errors
-    /// Refuses a branch that went two ways.
-    pub(super) fn tips(&self, branch: &str, base: Oid) -> anyhow::Result<BranchHeads> {
+    /// Refuses copies that have diverged, unless leeward can recreate the local commits.
+    pub(super) fn branch_heads(&self, branch: &str, base: Oid) -> anyhow::Result<BranchHeads> {
         let local = self.tip(&format!("refs/heads/{branch}"))?;
-        let mut published: Option<(String, Oid)> = None;
+        let mut published: Option<NamedTip> = None;
         for remote in self.remotes()? {
             let name = format!("{remote}/{branch}");
-            let Some(tip) = self.open_tip(&format!("refs/remotes/{name}"), base)? else { continue };
-            let found = (name, tip);
+            let Some(tip) = self.unmerged_tip(&format!("refs/remotes/{name}"), base)? else { continue };
+            let found = NamedTip { name, id: tip };
             published = Some(match published {
                 None => found,
-                Some(other) => self.newer(&other, &found)?.ok_or_else(|| diverged(&other, &found))?,
+                Some(other) => self.descendant_tip(&other, &found)?.ok_or_else(|| diverged_error(&other, &found))?,
             });
         }
-        let here = self.open_tip(&format!("refs/heads/{branch}"), base)?.map(|tip| (branch.to_owned(), tip));
-        let open = match (here, published) {
-            // What a person took off the remote by force does not come back.
-            (Some(here), Some(published)) if self.holds_dropped(branch, here.1, published.1)? => Some(published),
-            (Some(here), Some(published)) => match self.newer(&here, &published)? {
-                Some(newer) => Some(newer),
-                // What nobody has seen is made again from what was published.
-                None if self.is_only_ours(here.1, &[published.1, base], incident_of(branch))? => Some(published),
-                None => return Err(diverged(&here, &published).hint(set_aside(branch)).into()),
+        let local_tip = self
+            .unmerged_tip(&format!("refs/heads/{branch}"), base)?
+            .map(|id| NamedTip { name: branch.to_owned(), id });
+        let unmerged = match (local_tip, published) {
+            // Do not bring back commits that a user removed with a force push.
+            (Some(local), Some(published)) if self.has_dropped_commits(branch, local.id, published.id)? => {
+                Some(published)
+            }
+            (Some(local), Some(published)) => match self.descendant_tip(&local, &published)? {
+                Some(descendant) => Some(descendant),
+                // Unpublished commits of leeward are recreated on top of the published tip.
+                None if self.has_only_leeward_commits(
+                    local.id,
+                    &[published.id, base],
+                    incident_from_branch(branch),
+                )? =>
+                {
+                    Some(published)
+                }
+                None => return Err(diverged_error(&local, &published).hint(hints::rename_branch(branch)).into()),
             },
-            (here, published) => here.or(published),
+            (local, published) => local.or(published),
         };
-        Ok(BranchHeads { local, open: open.map(|(_, tip)| tip) })
+        Ok(BranchHeads { local, unmerged: unmerged.map(|tip| tip.id) })
     }
 
-    /// Returns the commit id of a reference, unless all of it is in the base.
-    fn open_tip(&self, name: &str, base: Oid) -> anyhow::Result<Option<Oid>> {
+    /// Returns the commit of a reference, unless `base` already contains it.
+    fn unmerged_tip(&self, name: &str, base: Oid) -> anyhow::Result<Option<Oid>> {
         let Some(tip) = self.tip(name)? else { return Ok(None) };
-        Ok(if self.contains(base, tip)? { None } else { Some(tip) })
+        Ok(if self.history_contains(base, tip)? { None } else { Some(tip) })
     }
 
-    /// Returns the one of two that holds the other, the first where they are the same; `None` where they went two ways.
-    fn newer(&self, one: &(String, Oid), other: &(String, Oid)) -> anyhow::Result<Option<(String, Oid)>> {
-        if self.contains(one.1, other.1)? {
-            return Ok(Some(one.clone()));
+    /// Returns the tip that contains the other one: `first` if they are equal, `None` if they have diverged.
+    fn descendant_tip(&self, first: &NamedTip, second: &NamedTip) -> anyhow::Result<Option<NamedTip>> {
+        if self.history_contains(first.id, second.id)? {
+            return Ok(Some(first.clone()));
         }
-        Ok(if self.contains(other.1, one.1)? { Some(other.clone()) } else { None })
+        Ok(if self.history_contains(second.id, first.id)? { Some(second.clone()) } else { None })
     }
 
-    /// Refuses a branch name that cannot be one, or that another branch is in the way of.
-    pub(super) fn refuse_unusable(&self, branch: &str) -> anyhow::Result<()> {
+    /// Refuses an invalid proposal branch name, or one that conflicts with a branch: Git cannot have both `a` and `a/b`.
+    pub(super) fn refuse_invalid_branch(&self, branch: &str) -> anyhow::Result<()> {
         if !branch.starts_with("leeward/") || !git2::Reference::is_valid_name(&format!("refs/heads/{branch}")) {
             return Err(refused(format!("`{}` is not a branch of leeward", branch.escape_debug())).into());
         }
-        let above = branch.match_indices('/').map(|(end, _)| format!("refs/heads/{}", &branch[..end]));
-        let below = self.names_of(&format!("refs/heads/{branch}/*"))?;
-        for name in above.chain(below) {
+        let parents = branch.match_indices('/').map(|(end, _)| format!("refs/heads/{}", &branch[..end]));
+        let children = self.reference_names(&format!("refs/heads/{branch}/*"))?;
+        for name in parents.chain(children) {
             if self.reference(&name)?.is_some() {
                 let other = name.trim_start_matches("refs/heads/");
-                let fact = format!("branch `{branch}` cannot exist beside branch `{other}`");
-                return Err(refused(fact).hint(set_aside(other)).into());
+                let message = format!("branch `{branch}` cannot exist beside branch `{other}`");
+                return Err(refused(message).hint(hints::rename_branch(other)).into());
             }
         }
         Ok(())
     }
 
-    /// Refuses a branch that some work tree has checked out or is rebasing, which moving it would put out of step.
+    /// Refuses a branch that a work tree has checked out or is rebasing. Moving it would leave that work tree out of sync.
     pub(super) fn refuse_checked_out(&self, branch: &str) -> anyhow::Result<()> {
         let name = format!("refs/heads/{branch}");
-        let says = |path: PathBuf| -> anyhow::Result<bool> {
-            Ok(read(&path)?.is_some_and(|text| text.trim_start_matches("ref:").trim() == name))
+        let refers_to_branch = |path: PathBuf| -> anyhow::Result<bool> {
+            Ok(read_if_exists(&path)?.is_some_and(|text| text.trim_start_matches("ref:").trim() == name))
         };
-        for (git_folder, work_tree) in self.work_trees()? {
-            let at = quoted(&work_tree.to_string_lossy());
-            let (state, hint) = if says(git_folder.join("HEAD"))? {
-                ("checked out", format!("git -C {at} switch --detach"))
-            } else if says(git_folder.join("rebase-merge/head-name"))?
-                || says(git_folder.join("rebase-apply/head-name"))?
+        for WorkTree { git_folder, path: work_tree } in self.work_trees()? {
+            let (state, hint) = if refers_to_branch(git_folder.join("HEAD"))? {
+                ("checked out", SuggestedCommand::git("switch").switch("--detach"))
+            } else if refers_to_branch(git_folder.join("rebase-merge/head-name"))?
+                || refers_to_branch(git_folder.join("rebase-apply/head-name"))?
             {
-                ("being rebased", format!("git -C {at} rebase --continue"))
+                ("being rebased", SuggestedCommand::git("rebase").switch("--continue"))
             } else {
                 continue;
             };
-            let hint = if work_tree.exists() { hint } else { "git worktree prune".to_owned() };
+            let hint = if work_tree.exists() {
+                hint.in_repository(&work_tree, None)
+            } else {
+                SuggestedCommand::git("worktree").operand("prune")
+            };
             return Err(refused(format!("branch `{branch}` is {state} in `{}`", work_tree.display()))
                 .hint(hint)
                 .into());
@@ -153,64 +183,64 @@ impl Repository {
         Ok(())
     }
 
-    /// Fails when the branch is locked, naming the lock.
     pub(super) fn refuse_locked(&self, branch: &str) -> anyhow::Result<()> {
-        if self.lock(branch).exists() { Err(self.locked(branch)) } else { Ok(()) }
+        if self.lock_path(branch).exists() { Err(self.locked_error(branch)) } else { Ok(()) }
     }
 
-    /// Moves the branch from `expected` (`None`: it must not exist) to `commit`, or not at all.
+    /// Moves the branch to `commit` if it still points to `expected`. `None` expects that the branch does not exist.
     pub(super) fn move_branch(
         &self,
         branch: &str,
         expected: Option<Oid>,
         commit: Oid,
-        note: &str,
+        reflog_message: &str,
     ) -> anyhow::Result<()> {
         let name = format!("refs/heads/{branch}");
         let old = expected.unwrap_or(Oid::ZERO_SHA1);
-        let Err(error) = self.raw.reference_matching(&name, commit, true, old, note) else { return Ok(()) };
+        let Err(error) = self.raw.reference_matching(&name, commit, true, old, reflog_message) else { return Ok(()) };
         match error.code() {
-            ErrorCode::Locked => Err(self.locked(branch)),
+            ErrorCode::Locked => Err(self.locked_error(branch)),
             ErrorCode::Modified | ErrorCode::NotFound | ErrorCode::Exists => {
                 let failure =
                     outside("somebody moved it in the meantime; nothing was overwritten").hint("run the command again");
-                Err(failure).context(Contended(branch.to_owned()))
+                Err(failure).context(BranchContention(branch.to_owned()))
             }
-            _ => Err(fault(error)).with_context(|| format!("failed to move branch `{branch}`")),
+            _ => Err(git_error(error)).with_context(|| format!("failed to move branch `{branch}`")),
         }
     }
 
-    /// The failure of a branch that another process holds, or held when it died.
-    fn locked(&self, branch: &str) -> anyhow::Error {
-        let lock = self.lock(branch);
+    /// Returns the error for a lock file, which belongs to a running process or was left by a crashed one.
+    fn locked_error(&self, branch: &str) -> anyhow::Error {
+        let lock = self.lock_path(branch);
         let failure = outside(format!("branch `{branch}` is locked by `{}`", lock.display()));
         anyhow::Error::new(failure.hint(format!("rm {}", quoted(&lock.to_string_lossy()))))
-            .context(Contended(branch.to_owned()))
+            .context(BranchContention(branch.to_owned()))
     }
 
-    /// Returns the lock file of a branch.
-    fn lock(&self, branch: &str) -> PathBuf {
+    fn lock_path(&self, branch: &str) -> PathBuf {
         self.raw.commondir().join(format!("refs/heads/{branch}.lock"))
     }
 
-    /// Returns the commit of a reference.
-    fn peeled(&self, name: &str) -> anyhow::Result<Commit> {
+    fn reference_commit(&self, name: &str) -> anyhow::Result<Commit> {
         let commit = self.raw.find_reference(name).and_then(|reference| reference.peel_to_commit());
-        Ok(Commit::of(&commit.map_err(fault).with_context(|| format!("failed to read `{name}`"))?))
+        Ok(Commit::from_raw(&commit.map_err(git_error).with_context(|| format!("failed to read `{name}`"))?))
     }
 
-    /// Returns the commit id of a reference, `None` where there is none.
+    /// Returns the commit id of a reference, or `None` if the reference does not exist.
     pub(super) fn tip(&self, name: &str) -> anyhow::Result<Option<Oid>> {
         let Some(reference) = self.reference(name)? else { return Ok(None) };
-        let commit = reference.peel_to_commit().map_err(fault).with_context(|| format!("failed to read `{name}`"))?;
+        let commit =
+            reference.peel_to_commit().map_err(git_error).with_context(|| format!("failed to read `{name}`"))?;
         Ok(Some(commit.id()))
     }
 
-    /// Returns the git folders that have a work tree, each with the work tree.
-    fn work_trees(&self) -> anyhow::Result<Vec<(PathBuf, PathBuf)>> {
+    /// Returns the main work tree, if there is one, and all linked work trees.
+    fn work_trees(&self) -> anyhow::Result<Vec<WorkTree>> {
         let common = self.raw.commondir();
         let mut found = Vec::new();
-        found.extend(self.raw.workdir().map(|top| (common.to_owned(), top.components().collect())));
+        if let Some(path) = self.raw.workdir() {
+            found.push(WorkTree { git_folder: common.to_owned(), path: path.components().collect() });
+        }
         let linked = common.join("worktrees");
         let context = || format!("failed to list `{}`", linked.display());
         let entries = match std::fs::read_dir(&linked) {
@@ -219,21 +249,20 @@ impl Repository {
         };
         for entry in entries {
             let git_folder = entry.with_context(context)?.path();
-            let link = read(&git_folder.join("gitdir"))?.unwrap_or_default();
+            let link = read_if_exists(&git_folder.join("gitdir"))?.unwrap_or_default();
             let work_tree = git_folder.join(link.trim_end()).parent().map(Path::to_owned);
-            found.push((git_folder, work_tree.unwrap_or_default()));
+            found.push(WorkTree { git_folder, path: work_tree.unwrap_or_default() });
         }
         Ok(found)
     }
 }
 
 /// Returns the incident of a branch `leeward/<incident>/<stage>`.
-pub(super) fn incident_of(branch: &str) -> &str {
+pub(super) fn incident_from_branch(branch: &str) -> &str {
     branch.split('/').nth(1).unwrap_or_default()
 }
 
-/// Returns the text of a file, `None` where there is none.
-fn read(path: &Path) -> anyhow::Result<Option<String>> {
+fn read_if_exists(path: &Path) -> anyhow::Result<Option<String>> {
     match std::fs::read_to_string(path) {
         Ok(text) => Ok(Some(text)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
@@ -241,12 +270,6 @@ fn read(path: &Path) -> anyhow::Result<Option<String>> {
     }
 }
 
-/// Returns the command that renames a branch which is in the way.
-pub(super) fn set_aside(branch: &str) -> String {
-    format!("git branch -m {branch} kept-{}", branch.replace('/', "-"))
-}
-
-/// The refusal of a branch that went two ways.
-fn diverged(one: &(String, Oid), other: &(String, Oid)) -> Failure {
-    refused(format!("`{}` (`{:.7}`) and `{}` (`{:.7}`) have diverged", one.0, one.1, other.0, other.1))
+fn diverged_error(first: &NamedTip, second: &NamedTip) -> Failure {
+    refused(format!("`{}` (`{:.7}`) and `{}` (`{:.7}`) have diverged", first.name, first.id, second.name, second.id))
 }

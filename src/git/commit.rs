@@ -1,26 +1,28 @@
-//! The commit itself: who, when, signed or not; then the branch moves, last of all. What changed is compared with what was
-//! to change before anything moves (law 2), so that a mistake of ours costs an error and no more.
+//! Writes a prepared commit and then moves the proposal branch to it.
+//!
+//! The changed paths are first compared with the planned ones, so that a bug causes an error instead of a bad commit.
 
 use anyhow::{Context as _, anyhow, ensure};
 use git2::Oid;
 
-use super::delta::{differing, shown};
-use super::fault::fault;
-use super::history::{TRAILER, is_ours};
-use super::identity::identity;
+use super::diff::{diff_trees, path_text};
+use super::error::git_error;
+use super::history::{INCIDENT_TRAILER, has_incident_trailer};
+use super::identity::configured_identity;
 use super::open::Repository;
 use super::prepare::{Outcome, Prepared};
 use super::revision::Commit;
 use super::sign::Signing;
 
 impl Repository {
-    /// Makes the commit and moves the branch to it; where it is proposed already, returns the commit that has it. The
-    /// message carries the trailer `Leeward-Incident`, by which the next run knows the commit again. The same tree, parents,
-    /// message, identity and `now` give the same id, unless signed.
+    /// Creates the commit and moves the branch to it. If the change is already proposed, returns the existing commit.
+    ///
+    /// `message` needs the `Leeward-Incident` trailer, by which later runs recognize the commit. Unsigned commits are
+    /// reproducible: the same tree, parents, message, identity and `now` give the same id.
     ///
     /// # Errors
-    /// Fails, with nothing moved, when the branch is locked, checked out or moved meanwhile, when nobody is set as the
-    /// author, when the signing program fails, and when an object cannot be written.
+    /// Fails without moving the branch if it is locked, checked out or was moved concurrently, if no author is
+    /// configured, if signing fails, or if an object cannot be written.
     pub fn commit(
         &self,
         prepared: Prepared<'_>,
@@ -34,43 +36,45 @@ impl Repository {
         }
         self.refuse_checked_out(branch)?;
         self.refuse_locked(branch)?;
-        self.assert_delta(&prepared)?;
-        ensure!(is_ours(message, &prepared.incident), "internal error: the message has no trailer `{TRAILER}`");
+        self.check_changed_paths(&prepared)?;
+        ensure!(
+            has_incident_trailer(message, &prepared.incident),
+            "internal error: the message has no trailer `{INCIDENT_TRAILER}`"
+        );
         let id = self
-            .written(&prepared, message, now, signing)
+            .write_commit(&prepared, message, now, signing)
             .with_context(|| format!("failed to commit on `{branch}`"))?;
-        let commit = Commit::of(&self.commit_of(id)?);
+        let commit = Commit::from_raw(&self.read_commit(id)?);
         self.move_branch(branch, *expected, id, &format!("leeward: {}", commit.summary))?;
         Ok(commit)
     }
 
-    /// Fails when the commit would change a path that it must not.
-    fn assert_delta(&self, prepared: &Prepared<'_>) -> anyhow::Result<()> {
-        let delta = differing(&self.raw, Some(prepared.base_tree), Some(prepared.tree.top))?;
-        match delta.keys().find(|path| !prepared.allowed.contains(*path)) {
-            Some(path) => Err(anyhow!("internal error: the commit would change `{}`", shown(path))),
+    /// Fails if the commit differs from the base outside the allowed paths.
+    fn check_changed_paths(&self, prepared: &Prepared<'_>) -> anyhow::Result<()> {
+        let diff = diff_trees(&self.raw, Some(prepared.base_tree), Some(prepared.tree.top))?;
+        match diff.keys().find(|path| !prepared.allowed_paths.contains(*path)) {
+            Some(path) => Err(anyhow!("internal error: the commit would change `{}`", path_text(path))),
             None => Ok(()),
         }
     }
 
-    /// Writes the commit object.
-    fn written(
+    fn write_commit(
         &self,
         prepared: &Prepared<'_>,
         message: &str,
         now: jiff::Timestamp,
         signing: Signing,
     ) -> anyhow::Result<Oid> {
-        let settings = self.settings()?;
-        let author = identity(&settings, "author", now)?;
-        let committer = identity(&settings, "committer", now)?;
-        if signing.is_wanted(&settings)? {
-            return self.signed(prepared, message, [&author, &committer]);
+        let config = self.config()?;
+        let author = configured_identity(&config, "author", now)?;
+        let committer = configured_identity(&config, "committer", now)?;
+        if signing.is_enabled(&config)? {
+            return self.write_signed_commit(prepared, message, &author, &committer);
         }
-        let tree = self.raw.find_tree(prepared.tree.top).map_err(fault)?;
-        let parents = prepared.parents.iter().map(|id| self.commit_of(*id)).collect::<anyhow::Result<Vec<_>>>()?;
+        let tree = self.raw.find_tree(prepared.tree.top).map_err(git_error)?;
+        let parents = prepared.parents.iter().map(|id| self.read_commit(*id)).collect::<anyhow::Result<Vec<_>>>()?;
         let parents: Vec<&git2::Commit<'_>> = parents.iter().collect();
         let written = self.raw.commit(None, &author, &committer, message, &tree, &parents);
-        written.map_err(fault).context("failed to write the commit object")
+        written.map_err(git_error).context("failed to write the commit object")
     }
 }

@@ -1,64 +1,77 @@
-//! What the remote has now, brought here: our branch and the base, into the references that follow them, and nothing else.
-//! Reads first and fetches only what differs. Also where a proposal starts: from a branch that this remote has, since what
-//! lies below it is published with it. Must never take "not fetched" for "not there", nor another remote's branch for this one's.
+//! Fetches the base and the proposal branches, and chooses the base of a proposal that will be pushed.
+//!
+//! The remote is listed first, so a branch that was never fetched is not mistaken for one that does not exist.
+//! Only the tracking references of the requested branches change.
 
 use std::thread::sleep;
 
 use anyhow::Context as _;
 use git2::{Oid, Reference};
 
-use super::publish::pause;
-use super::remote::{Listed, Obstacle, Remote, Trouble};
+use super::backoff::retry_delay;
+use super::remote::{Remote, RemoteError, RemoteErrorKind, RemoteRefs};
 use super::revision::{Base, Commit};
 use crate::failure::{Failure, refused};
+use crate::suggestion::{Hint, SuggestedCommand};
 
-/// How often a fetch that another process was in the way of is tried.
-const TRIES: u32 = 5;
+/// The number of attempts for a fetch that collides with another process.
+const FETCH_ATTEMPTS: u32 = 5;
 
-/// What the remote has.
+/// The state of a branch on the remote.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Seen {
-    /// Where the branch stands; its history is here.
+pub(super) struct FetchedBranch {
+    /// The fetched tip, or `None` if the remote does not have the branch.
     pub(super) tip: Option<Oid>,
     /// Whether the remote has no branch at all.
     pub(super) is_empty: bool,
 }
 
 impl Remote<'_> {
-    /// Returns the revision that a proposal to this remote starts from: `REMOTE/BRANCH` of the branch that was typed, or of
-    /// the remote's default, as far as it answers as it is now; a commit as typed where the remote has it.
+    /// Fetches and returns the base revision for a proposal to this remote.
+    ///
+    /// A requested branch, or else the remote's default branch, is returned as `REMOTE/BRANCH`. Any other revision is
+    /// returned unchanged. If the remote is unreachable, the last fetched state is used.
     ///
     /// # Errors
-    /// Refuses what the remote does not have, and a default that cannot be told; fails when git cannot be run.
-    pub fn start(&self, typed: Option<&str>) -> anyhow::Result<String> {
-        let typed = typed.filter(|typed| self.bare(typed) != "HEAD" || *typed == "HEAD");
-        let branch = typed.map(|typed| self.bare(typed)).filter(|branch| is_branch(branch));
-        let told = self.freshen(branch)?;
-        if let Some(known) = branch.or(told.as_deref().filter(|_| typed.is_none()))
-            && self.repository.reference(&format!("refs/remotes/{}/{known}", self.name))?.is_some()
+    /// Refuses a revision that the remote does not have, because pushing the proposal would publish it too.
+    /// Also fails if the default branch is unknown or `git` cannot be run.
+    // RENAME: fetch_proposal_base
+    pub fn start(&self, requested: Option<&str>) -> anyhow::Result<String> {
+        // `REMOTE/HEAD` means the default branch. A plain `HEAD` means the local checkout.
+        let requested = requested.filter(|requested| self.bare(requested) != "HEAD" || *requested == "HEAD");
+        let branch = requested.map(|requested| self.bare(requested)).filter(|branch| is_branch_name(branch));
+        let base_branch = self.freshen(branch)?;
+        let candidate = if requested.is_some() { branch } else { base_branch.as_deref() };
+        if let Some(name) = candidate
+            && self.repository.reference(&format!("refs/remotes/{}/{name}", self.name))?.is_some()
         {
-            return Ok(format!("{}/{known}", self.name));
+            return Ok(format!("{}/{name}", self.name));
         }
-        let Some(typed) = typed else {
+        let Some(requested) = requested else {
             let default = self.repository.remote_base(&self.name).context("failed to choose the base")?;
             return Ok(default.name);
         };
-        let base = self.repository.base(Some(typed))?;
-        if self.has(&base)? { Ok(typed.to_owned()) } else { Err(self.unpublished(typed).into()) }
+        let base = self.repository.base(Some(requested))?;
+        if self.is_published(&base)? {
+            Ok(requested.to_owned())
+        } else {
+            Err(self.unpublished_base_error(requested).into())
+        }
     }
 
-    /// Returns the name of a branch without that of this remote before it.
+    /// Strips `refs/heads/`, `refs/remotes/` and the name of this remote from a branch name.
+    // RENAME: short_branch_name
     pub fn bare<'a>(&self, name: &'a str) -> &'a str {
         let name = name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/remotes/")).unwrap_or(name);
         name.strip_prefix(&self.name).and_then(|rest| rest.strip_prefix('/')).unwrap_or(name)
     }
 
-    /// Returns whether a branch that the remote was last seen with holds a commit.
-    fn has(&self, base: &Base) -> anyhow::Result<bool> {
-        for name in self.repository.names_of(&format!("refs/remotes/{}/*", self.name))? {
+    /// Returns whether any tracking branch of this remote contains the base commit.
+    fn is_published(&self, base: &Base) -> anyhow::Result<bool> {
+        for name in self.repository.reference_names(&format!("refs/remotes/{}/*", self.name))? {
             let tip = self.repository.reference(&name)?.and_then(|reference| reference.target());
             if let Some(tip) = tip
-                && self.repository.contains(tip, base.commit.oid()?)?
+                && self.repository.history_contains(tip, base.commit.oid()?)?
             {
                 return Ok(true);
             }
@@ -66,109 +79,113 @@ impl Remote<'_> {
         Ok(false)
     }
 
-    /// The refusal of a base that would be published by the way.
-    fn unpublished(&self, typed: &str) -> Failure {
-        let default = self.repository.remote_base(&self.name);
-        let hint = default.map_or_else(|_| format!("git fetch {}", self.name), |base| format!("--base {}", base.name));
-        let typed = typed.escape_debug();
-        refused(format!("`{typed}` is not on `{}`; pushing would publish it too", self.name)).hint(hint)
+    fn unpublished_base_error(&self, requested: &str) -> Failure {
+        let hint = match self.repository.remote_base(&self.name) {
+            Ok(default) => Hint::flag("--base", default.name),
+            Err(_) => SuggestedCommand::git("fetch").operand(&self.name).into(),
+        };
+        let requested = requested.escape_debug();
+        refused(format!("`{requested}` is not on `{}`; pushing would publish it too", self.name)).hint(hint)
     }
 
-    /// Brings the base (`None`: the remote's default branch) and all of leeward's branches up to date, as far as the remote
-    /// answers: which incidents are open is told by them. Whether it answers is said when something is pushed. Returns the
-    /// branch that the base is, `None` where neither a note nor the remote tells its default.
+    /// Fetches the base (`None` for the default branch) and all proposal branches, which identify the open incidents.
+    ///
+    /// Returns the name of the base branch if it is known. An unreachable remote is ignored: the push reports it later.
+    // RENAME: fetch_base_and_proposals
     pub fn freshen(&self, base: Option<&str>) -> anyhow::Result<Option<String>> {
         let base = base.map(str::to_owned).or(self.repository.default_branch(&self.name)?);
-        let brought = Trouble::or(self.brought(&self.name, &[base.as_deref()]))?;
-        let Ok(Listed { head, .. }) = brought else { return Ok(base) };
-        let spec = format!("+refs/heads/leeward/*:{}", self.followed(&self.address, "leeward/*"));
+        let listing = RemoteError::catch(self.fetch_changed(&self.name, &[base.as_deref()]))?;
+        let Ok(RemoteRefs { head, .. }) = listing else { return Ok(base) };
+        let refspec = format!("+refs/heads/leeward/*:{}", self.tracking_ref(&self.push_remote, "leeward/*"));
         let mut args = vec!["fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--refmap=", "--prune", "--"];
-        args.extend([self.address.as_str(), spec.as_str()]);
-        // Another process may be in the way; what is missing then is fetched by name before the push.
-        drop(self.program.remote(&args)?);
+        args.extend([self.push_remote.as_str(), refspec.as_str()]);
+
+        // This can collide with another process. The branch to push is fetched again before the push.
+        drop(self.program.run_remote(&args)?);
         Ok(base.or(head))
     }
 
-    /// Returns whether a branch that is fetched still stands at a commit there; not where the remote does not answer.
+    /// Returns whether the remote's branch still points to `commit`. Returns `false` if the remote is unreachable.
+    // RENAME: is_branch_at
     pub fn is_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<bool> {
         let name = format!("refs/heads/{branch}");
         let id = commit.oid()?;
-        let listed = Trouble::or(self.list(&self.name, std::slice::from_ref(&name)))?;
-        Ok(listed.is_ok_and(|listed| listed.found.contains(&(name, id))))
+        let listed = RemoteError::catch(self.list(&self.name, std::slice::from_ref(&name)))?;
+        Ok(listed.is_ok_and(|listed| listed.refs.contains(&(name, id))))
     }
 
-    /// Brings a branch and the base (`None`: the remote's default branch) up to date.
-    pub(super) fn refresh(&self, branch: &str, base: Option<&str>) -> anyhow::Result<Result<Seen, Trouble>> {
-        let mut answer = Trouble::or(self.refreshed(branch, base))?;
-        for attempt in 1..TRIES {
-            // Another process locked or moved the references here, or the branch went between reading and fetching.
-            let Err(Trouble { obstacle: Obstacle::Broken, .. }) = answer else { break };
-            sleep(pause(attempt) / 4);
-            answer = Trouble::or(self.refreshed(branch, base))?;
+    /// Fetches a branch and the base (`None` for the default branch). The inner error means that the remote failed.
+    pub(super) fn fetch_branch(
+        &self,
+        branch: &str,
+        base: Option<&str>,
+    ) -> anyhow::Result<Result<FetchedBranch, RemoteError>> {
+        let mut result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
+        for attempt in 1..FETCH_ATTEMPTS {
+            // Retry if another process locked or moved a tracking reference, or deleted the branch after it was listed.
+            let Err(RemoteError { kind: RemoteErrorKind::Broken, .. }) = result else { break };
+            sleep(retry_delay(attempt) / 4);
+            result = RemoteError::catch(self.fetch_branch_once(branch, base))?;
         }
-        Ok(answer)
+        Ok(result)
     }
 
-    /// Brings them up to date, once: the branch from where it is pushed to, the base from where it is fetched from.
-    fn refreshed(&self, branch: &str, base: Option<&str>) -> anyhow::Result<Seen> {
+    /// Fetches the branch from the push URL and the base from the fetch URL.
+    fn fetch_branch_once(&self, branch: &str, base: Option<&str>) -> anyhow::Result<FetchedBranch> {
         let base = base.map(str::to_owned).or(self.repository.default_branch(&self.name)?);
-        let is_one = self.address == self.name;
-        if !is_one {
-            self.brought(&self.name, &[base.as_deref()])?;
+        let has_single_url = self.push_remote == self.name;
+        if !has_single_url {
+            self.fetch_changed(&self.name, &[base.as_deref()])?;
         }
-        let asked = [Some(branch), base.as_deref()];
-        let found = self.brought(&self.address, if is_one { &asked } else { &asked[..1] })?.found;
-        let is_there = found.iter().any(|(name, _)| *name == format!("refs/heads/{branch}"));
-        if !is_there {
-            self.repository.forget_published(&self.followed(&self.address, branch))?;
+        let branches = [Some(branch), base.as_deref()];
+        let refs = self.fetch_changed(&self.push_remote, if has_single_url { &branches } else { &branches[..1] })?.refs;
+        let branch_exists = refs.iter().any(|(name, _)| *name == format!("refs/heads/{branch}"));
+        if !branch_exists {
+            self.repository.delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
         }
-        // What was fetched may be newer than what was listed.
-        let tip = if is_there { self.noted(&self.followed(&self.address, branch))? } else { None };
-        let may_be_empty = tip.is_none() && found.is_empty();
-        let heads = ["ls-remote", "--heads", "--", self.address.as_str()];
-        Ok(Seen { tip, is_empty: may_be_empty && self.ask(&heads)?.trim().is_empty() })
+        // The branch may have moved since it was listed, so read the fetched reference.
+        let tip = if branch_exists { self.tracked_tip(&self.tracking_ref(&self.push_remote, branch))? } else { None };
+        let may_be_empty = tip.is_none() && refs.is_empty();
+        let heads = ["ls-remote", "--heads", "--", self.push_remote.as_str()];
+        Ok(FetchedBranch { tip, is_empty: may_be_empty && self.query(&heads)?.trim().is_empty() })
     }
 
-    /// Fetches those of some branches (`None`: the one that the head names) that stand elsewhere than noted; returns what is
-    /// at the address.
-    fn brought(&self, address: &str, branches: &[Option<&str>]) -> anyhow::Result<Listed> {
+    /// Lists `branches` (`None` for the default branch), fetches those that changed, and returns the listing.
+    fn fetch_changed(&self, remote_name: &str, branches: &[Option<&str>]) -> anyhow::Result<RemoteRefs> {
         let names: Vec<String> = branches.iter().flatten().map(|branch| format!("refs/heads/{branch}")).collect();
-        let Listed { found, head } = self.list(address, &names)?;
-        let mut specs = Vec::new();
+        let RemoteRefs { refs, head } = self.list(remote_name, &names)?;
+        let mut refspecs = Vec::new();
         for branch in branches.iter().filter_map(|branch| branch.or(head.as_deref())) {
-            let is_it = |name: &str| {
+            let is_this_branch = |name: &str| {
                 name == format!("refs/heads/{branch}") || (name == "HEAD" && head.as_deref() == Some(branch))
             };
-            let Some((_, tip)) = found.iter().find(|(name, _)| is_it(name)) else { continue };
-            let followed = self.followed(address, branch);
-            if self.noted(&followed)? != Some(*tip) {
-                specs.push(format!("+refs/heads/{branch}:{followed}"));
+            let Some((_, tip)) = refs.iter().find(|(name, _)| is_this_branch(name)) else { continue };
+            let tracking_ref = self.tracking_ref(remote_name, branch);
+            if self.tracked_tip(&tracking_ref)? != Some(*tip) {
+                refspecs.push(format!("+refs/heads/{branch}:{tracking_ref}"));
             }
         }
-        self.fetch(address, specs)?;
-        Ok(Listed { found, head })
+        self.fetch_refspecs(remote_name, refspecs)?;
+        Ok(RemoteRefs { refs, head })
     }
 
-    /// Fetches by refspecs alone.
-    fn fetch(&self, address: &str, mut specs: Vec<String>) -> anyhow::Result<()> {
-        specs.sort();
-        specs.dedup();
-        if specs.is_empty() {
+    fn fetch_refspecs(&self, remote_name: &str, mut refspecs: Vec<String>) -> anyhow::Result<()> {
+        refspecs.sort();
+        refspecs.dedup();
+        if refspecs.is_empty() {
             return Ok(());
         }
-        // An empty `--refmap` keeps the remote's own settings from moving more than these.
-        let mut args = vec!["fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--refmap=", "--", address];
-        args.extend(specs.iter().map(String::as_str));
-        self.ask(&args).map(drop)
+        // An empty `--refmap` stops the configured refspecs from updating other references.
+        let mut args = vec!["fetch", "--quiet", "--no-tags", "--no-write-fetch-head", "--refmap=", "--", remote_name];
+        args.extend(refspecs.iter().map(String::as_str));
+        self.query(&args).map(drop)
     }
 
-    /// Returns where a branch of the remote was last seen, by the reference that follows it.
-    fn noted(&self, followed: &str) -> anyhow::Result<Option<Oid>> {
-        Ok(self.repository.reference(followed)?.and_then(|reference| reference.target()))
+    fn tracked_tip(&self, tracking_ref: &str) -> anyhow::Result<Option<Oid>> {
+        Ok(self.repository.reference(tracking_ref)?.and_then(|reference| reference.target()))
     }
 }
 
-/// Returns whether a text can be a branch of a remote; its `HEAD` is another's name.
-fn is_branch(text: &str) -> bool {
+fn is_branch_name(text: &str) -> bool {
     text != "HEAD" && Reference::is_valid_name(&format!("refs/heads/{text}"))
 }

@@ -1,5 +1,7 @@
-//! Whose commits a branch holds: leeward's carry its trailer and were not amended, all others are people's. Tells what each of
-//! them changed. A clean merge changes nothing: merging the base into the branch is no edit of leeward's files.
+//! Answers ancestry questions, and separates leeward's commits on a proposal branch from those of users.
+//!
+//! A commit is leeward's if it has the incident trailer and was not amended. A clean merge counts as changing
+//! nothing, so a user can merge the base into the branch without that being an edit of leeward's files.
 
 use std::collections::BTreeSet;
 
@@ -7,194 +9,200 @@ use anyhow::Context as _;
 use git2::{ErrorCode, Oid, Sort};
 use jiff::Timestamp;
 
-use super::delta::{Path, Sides, differing, shown};
-use super::fault::fault;
+use super::diff::{TreePath, diff_trees, path_text};
+use super::error::git_error;
 use super::open::Repository;
 use super::revision::Commit;
-use super::three_way::Merged;
+use super::three_way::FileMerge;
 use super::tree::Tree;
 
 /// The trailer that marks a commit as leeward's; its value is the incident.
-pub(super) const TRAILER: &str = "Leeward-Incident";
+pub(super) const INCIDENT_TRAILER: &str = "Leeward-Incident";
 
-/// The trailer that names the commit of the base which a commit of leeward was planned on.
-const BASE: &str = "Leeward-Base";
+/// The trailer that records the base commit for which a change was planned.
+const BASE_TRAILER: &str = "Leeward-Base";
 
-/// The commits that a branch has and its base has not, newest first.
-pub(super) struct History {
-    /// The newest with leeward's trailer.
-    pub(super) marked: Option<Oid>,
-    /// The newest that is as leeward made it.
-    pub(super) ours: Option<Oid>,
-    /// Those of people, with the paths that each touched.
-    pub(super) people: Vec<(Commit, BTreeSet<Path>)>,
+/// A summary of the commits that are on a branch but not in its base.
+pub(super) struct BranchHistory {
+    /// The newest commit with the incident trailer, even if a user amended it.
+    pub(super) last_with_trailer: Option<Oid>,
+    /// The newest commit of leeward that was not amended.
+    pub(super) last_generated: Option<Oid>,
+    /// The commits of users, newest first, with the paths that each one changed.
+    pub(super) user_commits: Vec<(Commit, BTreeSet<TreePath>)>,
     /// The paths that leeward touched.
-    pub(super) our_paths: BTreeSet<Path>,
-    /// Whether one of them has no parent: a first commit, or the boundary of a shallow clone.
-    pub(super) is_cut: bool,
+    pub(super) generated_paths: BTreeSet<TreePath>,
+    /// Whether a commit has no parent, because it is a root commit or the boundary of a shallow clone.
+    pub(super) has_parentless_commit: bool,
 }
 
-impl History {
-    /// Returns the paths that people touched, each with the commit.
-    pub(super) fn edits(&self) -> impl Iterator<Item = (&Commit, &Path)> {
-        self.people.iter().flat_map(|(commit, paths)| paths.iter().map(move |path| (commit, path)))
+impl BranchHistory {
+    /// Returns each path that a user changed, with the commit that changed it.
+    pub(super) fn user_edits(&self) -> impl Iterator<Item = (&Commit, &TreePath)> {
+        self.user_commits.iter().flat_map(|(commit, paths)| paths.iter().map(move |path| (commit, path)))
     }
 }
 
-/// Returns whether a message marks a commit of leeward for an incident.
-pub(super) fn is_ours(message: &str, incident: &str) -> bool {
+pub(super) fn has_incident_trailer(message: &str, incident: &str) -> bool {
     let trailers = git2::message_trailers_strs(message);
-    trailers.is_ok_and(|trailers| trailers.iter().any(|(key, value)| key == TRAILER && value.trim() == incident))
+    trailers
+        .is_ok_and(|trailers| trailers.iter().any(|(key, value)| key == INCIDENT_TRAILER && value.trim() == incident))
 }
 
 /// Returns whether a commit carries the trailer of an incident.
-pub(super) fn is_of(commit: &git2::Commit<'_>, incident: &str) -> bool {
-    is_ours(&String::from_utf8_lossy(commit.message_bytes()), incident)
+pub(super) fn belongs_to_incident(commit: &git2::Commit<'_>, incident: &str) -> bool {
+    has_incident_trailer(&String::from_utf8_lossy(commit.message_bytes()), incident)
 }
 
-/// Returns whether a commit of an incident is as leeward made it. Who amends or rebases a commit keeps its trailer and its
-/// author's time.
-pub(super) fn is_untouched(commit: &git2::Commit<'_>, incident: &str) -> bool {
-    is_of(commit, incident) && commit.author().when().seconds() == commit.committer().when().seconds()
+/// Returns whether a commit is exactly as leeward created it.
+///
+/// Amending or rebasing keeps the trailer and the author date, but changes the committer date.
+pub(super) fn is_unmodified_leeward_commit(commit: &git2::Commit<'_>, incident: &str) -> bool {
+    belongs_to_incident(commit, incident) && commit.author().when().seconds() == commit.committer().when().seconds()
 }
 
 impl Repository {
     /// Returns whether `ancestor` is `commit` or one that it descends from.
     pub fn is_ancestor(&self, ancestor: &Commit, commit: &Commit) -> anyhow::Result<bool> {
-        self.contains(commit.oid()?, ancestor.oid()?)
+        self.history_contains(commit.oid()?, ancestor.oid()?)
     }
 
-    /// Returns whether the commit of an id, as somebody else wrote it, is `commit` or one that it descends from; what is not
-    /// here is not below it.
+    /// Returns whether `id` is `commit` or one of its ancestors. An invalid or unknown id gives `false`.
+    // RENAME: has_ancestor_id
     pub fn has_below(&self, commit: &Commit, id: &str) -> anyhow::Result<bool> {
-        match Oid::from_str(id).map(|id| (id, self.raw.find_commit(id).is_ok())) {
-            Ok((id, true)) => self.contains(commit.oid()?, id),
+        match Oid::from_str(id) {
+            Ok(id) if self.raw.find_commit(id).is_ok() => self.history_contains(commit.oid()?, id),
             _ => Ok(false),
         }
     }
 
-    /// Returns when a commit was made, as its committer says.
+    /// Returns the committer date.
+    // RENAME: commit_time
     pub fn made_at(&self, commit: &Commit) -> anyhow::Result<Timestamp> {
-        let seconds = self.commit_of(commit.oid()?)?.time().seconds();
+        let seconds = self.read_commit(commit.oid()?)?.time().seconds();
         Timestamp::from_second(seconds).with_context(|| format!("failed to read the time of commit `{}`", commit.id))
     }
 
-    /// Returns the newest commit that two commits share, `None` where they share none.
-    pub fn merge_base(&self, one: &Commit, other: &Commit) -> anyhow::Result<Option<Commit>> {
-        let fork = self.fork(one.oid()?, other.oid()?)?;
-        fork.map(|id| Ok(Commit::of(&self.commit_of(id)?))).transpose()
+    /// Returns the best common ancestor, or `None` if the histories are unrelated.
+    pub fn merge_base(&self, first: &Commit, second: &Commit) -> anyhow::Result<Option<Commit>> {
+        let ancestor = self.merge_base_id(first.oid()?, second.oid()?)?;
+        ancestor.map(|id| Ok(Commit::from_raw(&self.read_commit(id)?))).transpose()
     }
 
-    /// Returns the commits that `tip` has and `known` has not.
+    /// Returns the commits in the range `known..tip`.
     pub fn commits_since(&self, known: &Commit, tip: &Commit) -> anyhow::Result<Vec<Commit>> {
-        self.commits(tip.oid()?, &[known.oid()?])?.map(|commit| Ok(Commit::of(&commit?))).collect()
+        self.walk_commits(tip.oid()?, &[known.oid()?])?.map(|commit| Ok(Commit::from_raw(&commit?))).collect()
     }
 
     /// Returns whether the history of `tip` contains `id`.
-    pub(super) fn contains(&self, tip: Oid, id: Oid) -> anyhow::Result<bool> {
-        let found =
-            tip == id || self.raw.graph_descendant_of(tip, id).map_err(fault).with_context(|| following(tip))?;
+    pub(super) fn history_contains(&self, tip: Oid, id: Oid) -> anyhow::Result<bool> {
+        let found = tip == id
+            || self.raw.graph_descendant_of(tip, id).map_err(git_error).with_context(|| history_error_context(tip))?;
         Ok(found)
     }
 
-    /// Returns the merge base of two commits.
-    pub(super) fn fork(&self, one: Oid, other: Oid) -> anyhow::Result<Option<Oid>> {
-        match self.raw.merge_base(one, other) {
+    pub(super) fn merge_base_id(&self, first: Oid, second: Oid) -> anyhow::Result<Option<Oid>> {
+        match self.raw.merge_base(first, second) {
             Ok(id) => Ok(Some(id)),
             Err(error) if error.code() == ErrorCode::NotFound => Ok(None),
-            Err(error) => Err(fault(error)).with_context(|| following(one)),
+            Err(error) => Err(git_error(error)).with_context(|| history_error_context(first)),
         }
     }
 
-    /// Returns the commits of `tip` that `base` has not.
-    pub(super) fn history(&self, base: Oid, tip: Oid, incident: &str) -> anyhow::Result<History> {
-        let mut history =
-            History { marked: None, ours: None, people: Vec::new(), our_paths: BTreeSet::new(), is_cut: false };
-        for commit in self.commits(tip, &[base])? {
+    /// Summarizes the commits in the range `base..tip`.
+    pub(super) fn branch_history(&self, base: Oid, tip: Oid, incident: &str) -> anyhow::Result<BranchHistory> {
+        let mut history = BranchHistory {
+            last_with_trailer: None,
+            last_generated: None,
+            user_commits: Vec::new(),
+            generated_paths: BTreeSet::new(),
+            has_parentless_commit: false,
+        };
+        for commit in self.walk_commits(tip, &[base])? {
             let commit = commit?;
-            history.is_cut |= commit.parent_count() == 0;
-            if is_of(&commit, incident) {
-                history.marked.get_or_insert(commit.id());
+            history.has_parentless_commit |= commit.parent_count() == 0;
+            if belongs_to_incident(&commit, incident) {
+                history.last_with_trailer.get_or_insert(commit.id());
             }
-            if is_untouched(&commit, incident) {
-                history.ours.get_or_insert(commit.id());
-                history.our_paths.extend(self.touched(&commit)?);
+            if is_unmodified_leeward_commit(&commit, incident) {
+                history.last_generated.get_or_insert(commit.id());
+                history.generated_paths.extend(self.paths_changed_by(&commit)?);
             } else {
-                history.people.push((Commit::of(&commit), self.touched(&commit)?));
+                history.user_commits.push((Commit::from_raw(&commit), self.paths_changed_by(&commit)?));
             }
         }
         Ok(history)
     }
 
-    /// Returns whether the newest commit of leeward was planned on a commit that a base has; what is not here tells nothing.
-    pub(super) fn goes_to(&self, base: Oid, history: &History) -> anyhow::Result<bool> {
-        let Some(newest) = history.marked else { return Ok(true) };
-        let message = String::from_utf8_lossy(self.commit_of(newest)?.message_bytes()).into_owned();
-        let trailers = git2::message_trailers_strs(&message).map_err(fault)?;
-        let planned = trailers.iter().find(|(key, _)| *key == BASE).map(|(_, value)| Oid::from_str(value.trim()));
+    /// Returns whether `base` contains the commit for which the branch was last planned, or `true` if that is unknown.
+    pub(super) fn was_planned_on(&self, base: Oid, history: &BranchHistory) -> anyhow::Result<bool> {
+        let Some(newest) = history.last_with_trailer else { return Ok(true) };
+        let message = String::from_utf8_lossy(self.read_commit(newest)?.message_bytes()).into_owned();
+        let trailers = git2::message_trailers_strs(&message).map_err(git_error)?;
+        let planned =
+            trailers.iter().find(|(key, _)| *key == BASE_TRAILER).map(|(_, value)| Oid::from_str(value.trim()));
         match planned {
-            Some(Ok(planned)) if self.raw.find_commit(planned).is_ok() => self.contains(base, planned),
+            Some(Ok(planned)) if self.raw.find_commit(planned).is_ok() => self.history_contains(base, planned),
             _ => Ok(true),
         }
     }
 
-    /// Returns the commits that `tip` has and none of `known` has, newest first.
-    pub(super) fn commits(
+    /// Returns the commits that are reachable from `tip` but not from any of `excluded`, newest first.
+    pub(super) fn walk_commits(
         &self,
         tip: Oid,
-        known: &[Oid],
+        excluded: &[Oid],
     ) -> anyhow::Result<impl Iterator<Item = anyhow::Result<git2::Commit<'_>>>> {
         let walk = || -> Result<git2::Revwalk<'_>, git2::Error> {
             let mut walk = self.raw.revwalk()?;
-            // By time alone, no more is read than is asked for.
-            walk.set_sorting(if known.is_empty() { Sort::NONE } else { Sort::TOPOLOGICAL })?;
+
+            // A topological sort would read the whole history before it yields the first commit.
+            walk.set_sorting(if excluded.is_empty() { Sort::NONE } else { Sort::TOPOLOGICAL })?;
             walk.push(tip)?;
-            known.iter().try_for_each(|id| walk.hide(*id))?;
+            excluded.iter().try_for_each(|id| walk.hide(*id))?;
             Ok(walk)
         };
-        let walk = walk().map_err(fault).with_context(|| following(tip))?;
-        Ok(walk.map(move |id| self.commit_of(id.map_err(fault).with_context(|| following(tip))?)))
+        let walk = walk().map_err(git_error).with_context(|| history_error_context(tip))?;
+        Ok(walk.map(move |id| self.read_commit(id.map_err(git_error).with_context(|| history_error_context(tip))?)))
     }
 
-    /// Returns the paths that a commit itself changed; of a merge, those that merging its parents does not explain.
-    fn touched(&self, commit: &git2::Commit<'_>) -> anyhow::Result<BTreeSet<Path>> {
+    /// Returns the paths that a commit changed. For a merge, these are the paths that differ from an automatic merge.
+    fn paths_changed_by(&self, commit: &git2::Commit<'_>) -> anyhow::Result<BTreeSet<TreePath>> {
         let mut parents = Vec::new();
         for id in commit.parent_ids() {
-            parents.push(self.commit_of(id)?);
+            parents.push(self.read_commit(id)?);
         }
-        let first = parents.first().map(git2::Commit::tree_id);
-        let mut delta = differing(&self.raw, first, Some(commit.tree_id()))?;
+        let first_tree = parents.first().map(git2::Commit::tree_id);
+        let mut diff = diff_trees(&self.raw, first_tree, Some(commit.tree_id()))?;
         for parent in parents.iter().skip(1) {
-            let other = differing(&self.raw, Some(parent.tree_id()), Some(commit.tree_id()))?;
-            delta.retain(|path, _| other.contains_key(path));
+            let parent_delta = diff_trees(&self.raw, Some(parent.tree_id()), Some(commit.tree_id()))?;
+            diff.retain(|path, _| parent_delta.contains_key(path));
         }
-        if let [one, other] = parents.as_slice()
-            && let Some(fork) = self.fork(one.id(), other.id())?
+        if let [first, second] = parents.as_slice()
+            && let Some(ancestor) = self.merge_base_id(first.id(), second.id())?
         {
-            let fork = self.commit_of(fork)?.tree_id();
+            let ancestor_tree = Tree::new(&self.raw, self.read_commit(ancestor)?.tree_id());
+            let second_tree = Tree::new(&self.raw, second.tree_id());
             let mut touched = BTreeSet::new();
-            for (path, sides) in delta {
-                if !self.is_merged((fork, other.tree_id()), &path, sides)? {
+            for (path, change) in diff {
+                let name = path_text(&path);
+                let automatic_merge = self.merge_file(
+                    &name,
+                    ancestor_tree.find_item(&name)?,
+                    change.before,
+                    second_tree.find_item(&name)?,
+                )?;
+                if automatic_merge != FileMerge::Clean(change.after) {
                     touched.insert(path);
                 }
             }
             return Ok(touched);
         }
-        Ok(delta.into_keys().collect())
-    }
-
-    /// Returns whether what a merge holds at a path is what merging gives by itself; `trees` are those of the fork and of
-    /// the other parent, `sides` the first parent's and the merge's.
-    fn is_merged(&self, trees: (Oid, Oid), path: &[u8], sides: Sides) -> anyhow::Result<bool> {
-        let path = shown(path);
-        let fork = Tree::new(&self.raw, trees.0).leaf(&path)?;
-        let other = Tree::new(&self.raw, trees.1).leaf(&path)?;
-        Ok(self.merged(&path, (fork, sides.before, other))? == Merged::Clean(sides.after))
+        Ok(diff.into_keys().collect())
     }
 }
 
-/// The context of a history that cannot be followed.
-fn following(tip: Oid) -> String {
+fn history_error_context(tip: Oid) -> String {
     format!("failed to follow the history of commit `{tip}`")
 }
 
@@ -203,9 +211,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn knows_its_own_commits_by_the_trailer() {
+    fn recognizes_only_a_real_trailer_of_the_same_incident() {
         let message = "recovery: move the backups\n\nWhy.\n\nLeeward-Incident: minio-a\nLeeward-Stage: protect\n";
-        assert!(is_ours(message, "minio-a") && !is_ours(message, "minio-b"));
-        assert!(!is_ours("Revert \"recovery\"\n\nThis was Leeward-Incident: minio-a of yesterday\n", "minio-a"));
+        assert!(has_incident_trailer(message, "minio-a") && !has_incident_trailer(message, "minio-b"));
+        assert!(!has_incident_trailer(
+            "Revert \"recovery\"\n\nThis was Leeward-Incident: minio-a of yesterday\n",
+            "minio-a"
+        ));
     }
 }

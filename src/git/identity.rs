@@ -1,53 +1,58 @@
-//! Who writes the commit: `GIT_AUTHOR_*`, then `author.*`, then `user.*`, as git looks; the same for the committer.
-//! Unlike git, nothing is guessed from the machine: an identity that nobody set is refused.
+//! Finds the author and the committer of a commit.
+//!
+//! The precedence is Git's: `GIT_AUTHOR_*`, then `author.*`, then `user.*`, and likewise for the committer.
+//! Unlike Git, leeward does not guess an identity from the login and host names.
 
 use anyhow::Context as _;
 use git2::{Signature, Time};
 
-use super::fault::fault;
-use super::settings::{Settings, variable};
+use super::config::{GitConfig, env_variable};
+use super::error::git_error;
+use super::hints;
 use crate::failure::refused;
 
-/// Returns the `author` or `committer` at a time, in UTC.
+/// Returns the signature for `role`, which is `author` or `committer`, dated `now` in UTC.
 ///
 /// # Errors
-/// Refuses when no name or no address is set.
-pub(super) fn identity(settings: &Settings, part: &str, now: jiff::Timestamp) -> anyhow::Result<Signature<'static>> {
-    let name = set(settings, part, "name")?;
-    let email = match set(settings, part, "email")? {
-        None => variable("EMAIL"),
+/// Refuses if the name or the email address is not configured.
+pub(super) fn configured_identity(
+    config: &GitConfig,
+    role: &str,
+    now: jiff::Timestamp,
+) -> anyhow::Result<Signature<'static>> {
+    let name = read_field(config, role, "name")?;
+    let email = match read_field(config, role, "email")? {
+        None => env_variable("EMAIL"),
         found => found,
     };
     let (name, email) = match (name, email) {
         (Some(name), Some(email)) => (name, email),
-        (None, _) => return Err(unset("name", "'Jane Doe'")),
-        (_, None) => return Err(unset("email", "jane@example.org")),
+        (None, _) => return Err(missing_field_error("name", "Jane Doe")),
+        (_, None) => return Err(missing_field_error("email", "jane@example.org")),
     };
     let time = Time::new(now.as_second(), 0);
-    Signature::new(&plain(&name), &plain(&email), &time)
-        .map_err(fault)
-        .with_context(|| format!("failed to use `{name} <{email}>` as the {part}"))
+    Signature::new(&sanitize(&name), &sanitize(&email), &time)
+        .map_err(git_error)
+        .with_context(|| format!("failed to use `{name} <{email}>` as the {role}"))
 }
 
-/// Returns a field of the identity as it is set.
-fn set(settings: &Settings, part: &str, field: &str) -> anyhow::Result<Option<String>> {
-    if let Some(value) = variable(&format!("GIT_{}_{}", part.to_uppercase(), field.to_uppercase())) {
+fn read_field(config: &GitConfig, role: &str, field: &str) -> anyhow::Result<Option<String>> {
+    if let Some(value) = env_variable(&format!("GIT_{}_{}", role.to_uppercase(), field.to_uppercase())) {
         return Ok(Some(value));
     }
-    let own = settings.text(&format!("{part}.{field}"))?.filter(|value| !value.is_empty());
-    match own {
-        None => Ok(settings.text(&format!("user.{field}"))?.filter(|value| !value.trim().is_empty())),
-        own => Ok(own),
+    let role_value = config.get_string(&format!("{role}.{field}"))?.filter(|value| !value.is_empty());
+    match role_value {
+        None => Ok(config.get_string(&format!("user.{field}"))?.filter(|value| !value.trim().is_empty())),
+        role_value => Ok(role_value),
     }
 }
 
-/// Returns a field without the characters that a commit cannot hold, which git drops too.
-fn plain(text: &str) -> String {
+/// Removes the characters that a signature cannot contain, as Git does.
+fn sanitize(text: &str) -> String {
     text.chars().filter(|c| !matches!(c, '<' | '>' | '\n' | '\0')).collect()
 }
 
-/// The refusal of an identity that nobody set.
-fn unset(field: &str, example: &str) -> anyhow::Error {
-    let hint = format!("git config --global user.{field} {example}");
+fn missing_field_error(field: &str, example: &str) -> anyhow::Error {
+    let hint = hints::global_config().operand(format!("user.{field}")).operand(example);
     refused(format!("git does not know who commits: `user.{field}` is not set")).hint(hint).into()
 }

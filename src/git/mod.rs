@@ -1,51 +1,53 @@
-//! The edge to git: trees in, commits out. The only room that knows git2 or the `git` program.
-//! Everything happens in the object database: the work tree and the index are never read for content nor changed, no hook
-//! and no filter runs. A write goes blobs, trees, commit, and last the branch, by compare-and-swap: a run that dies leaves
-//! unreachable objects and at most the lock of its own branch.
+//! The Git adapter: reads the files of commits, and creates and publishes proposal branches.
 //!
-//! In reading order: [`open`](Repository::open) · `revision` names → commits · `tree` a commit's files · `delta` two trees →
-//! paths · `history` whose commits a branch holds · `landing` what became of them in a base · `merge` changes of people kept, by `three_way` · `write` files → a tree · `branch` tips,
-//! locks, compare-and-swap · `prepare` what the commit would be · `commit` the commit, with `identity`, `sign`, `settings`.
-//! The network and signing are left to the `git` program: `process`, `program` how it is called · `remote` where to · `fetch` what is there ·
-//! `push` one push, by `porcelain`, `refusal` · `publish` rounds until it is there · `published` what is noted of it · `withdraw` the way back.
+//! Local work uses libgit2 on the object database. Except in the demo, the work tree and the index stay unchanged,
+//! and no hook or filter runs. A write creates blobs, trees and the commit, and moves the branch last, by
+//! compare-and-swap. A crash leaves only unreachable objects and at most the lock file of that branch.
+//!
+//! Fetching, pushing and signing run the user's `git` program, so that their credentials and keys work.
+//!
+//! Start reading at [`Repository::open`], [`Repository::prepare`], [`Repository::commit`] and [`Remote::publish`].
 
+mod backoff;
+mod base_branch;
+mod blob_cache;
 mod branch;
+mod change_status;
 mod commit;
-mod create;
-mod delta;
-mod fault;
+mod config;
+mod demo;
+mod diff;
+mod error;
 mod fetch;
+mod hints;
 mod history;
 mod identity;
-mod landing;
-mod merge;
 mod open;
 mod porcelain;
 mod prepare;
 mod program;
 mod publish;
-mod published;
 mod push;
-mod refusal;
+mod rejection;
 mod remote;
 mod revision;
-mod settings;
 mod sign;
 mod three_way;
+mod tracking;
 mod tree;
-mod trunk;
+mod user_changes;
 mod withdraw;
 mod write;
 
-pub use landing::{Landing, Removed};
+pub use base_branch::Trunk;
+pub use change_status::{Landing, Removed};
 pub use open::Repository;
 pub use prepare::{Draft, Outcome, Prepared};
 pub use publish::{Destination, Offer, Publication, TRIES};
 pub use push::Push;
-pub use refusal::Bar;
+pub use rejection::Bar;
 pub use remote::Remote;
 pub use revision::{Base, Commit};
 pub use sign::Signing;
 pub use tree::Tree;
-pub use trunk::Trunk;
 pub use withdraw::Withdrawn;

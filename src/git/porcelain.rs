@@ -1,30 +1,28 @@
-//! What `git push --porcelain` prints: one line for each reference, its fate by one sign. A line that is missing says
-//! nothing: the caller reads the remote again.
+//! Parses the output of `git push --porcelain`, which has one `FLAG<tab>FROM:TO<tab>SUMMARY` line per reference.
 
-/// What became of a reference.
+/// The result of pushing one reference.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Fate {
-    /// The remote has it now.
-    Taken,
-    /// The remote had it before.
-    Same,
-    /// It was not sent, or not taken; the reason as git gives it.
+pub(super) enum RefStatus {
+    /// The remote created, updated or deleted the reference.
+    Updated,
+    UpToDate,
+    /// Git or the remote rejected the update for this reason.
     Rejected(String),
-    /// The remote did not say what it did, or git did not.
+    /// No clear result was reported. The caller has to query the remote.
     Unknown,
 }
 
-/// Returns the fate of a reference (full name) in what git printed.
-pub(super) fn fate(output: &str, reference: &str) -> Fate {
-    let mut fates = output.lines().filter_map(|line| fate_of(line, reference));
-    match (fates.next(), fates.next()) {
-        (Some(fate), None) => fate,
-        _ => Fate::Unknown,
+/// Returns the status of `reference`, which is a full name such as `refs/heads/main`.
+pub(super) fn parse_ref_status(output: &str, reference: &str) -> RefStatus {
+    let mut statuses = output.lines().filter_map(|line| parse_line(line, reference));
+    match (statuses.next(), statuses.next()) {
+        (Some(status), None) => status,
+        _ => RefStatus::Unknown,
     }
 }
 
-/// Returns the fate that a line tells, `None` where it is about something else.
-fn fate_of(line: &str, reference: &str) -> Option<Fate> {
+/// Returns `None` if the line is not about `reference`.
+fn parse_line(line: &str, reference: &str) -> Option<RefStatus> {
     let mut parts = line.splitn(3, '\t');
     let flag = parts.next()?;
     let names = parts.next()?;
@@ -33,17 +31,17 @@ fn fate_of(line: &str, reference: &str) -> Option<Fate> {
         return None;
     }
     Some(match flag {
-        " " | "*" | "-" => Fate::Taken,
-        "=" => Fate::Same,
-        "!" if summary.starts_with("[remote failure]") => Fate::Unknown,
-        "!" => Fate::Rejected(reason(summary).to_owned()),
-        // `+` is a branch that was written over, which is never asked for.
-        _ => Fate::Unknown,
+        " " | "*" | "-" => RefStatus::Updated,
+        "=" => RefStatus::UpToDate,
+        "!" if summary.starts_with("[remote failure]") => RefStatus::Unknown,
+        "!" => RefStatus::Rejected(rejection_reason(summary).to_owned()),
+        // This includes `+`, a forced update, which leeward never requests.
+        _ => RefStatus::Unknown,
     })
 }
 
-/// Returns what stands in the last brackets of a summary, else all of it.
-fn reason(summary: &str) -> &str {
+/// Returns the text in the trailing parentheses of a summary, or the whole summary if there are none.
+fn rejection_reason(summary: &str) -> &str {
     let inner = summary.split_once('(').and_then(|(_, rest)| rest.trim_end().strip_suffix(')'));
     inner.unwrap_or(summary)
 }
@@ -53,19 +51,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reads_the_fate_of_the_branch_and_of_no_other() {
+    fn parses_the_status_of_the_requested_reference_only() {
         let name = "refs/heads/leeward/a/protect";
-        let of = |flag: &str, summary: &str| fate(&format!("To x\n{flag}\t1234:{name}\t{summary}\nDone\n"), name);
-        assert_eq!(of("*", "[new reference]"), Fate::Taken);
-        assert_eq!(of(" ", "1..2"), Fate::Taken);
-        assert_eq!(of("=", "[up to date]"), Fate::Same);
-        assert_eq!(fate(&format!("-\t:{name}\t[deleted]\n"), name), Fate::Taken);
-        assert_eq!(of("!", "[rejected] (stale info)"), Fate::Rejected("stale info".to_owned()));
+        let parse = |flag: &str, summary: &str| {
+            parse_ref_status(&format!("To x\n{flag}\t1234:{name}\t{summary}\nDone\n"), name)
+        };
+        assert_eq!(parse("*", "[new reference]"), RefStatus::Updated);
+        assert_eq!(parse(" ", "1..2"), RefStatus::Updated);
+        assert_eq!(parse("=", "[up to date]"), RefStatus::UpToDate);
+        assert_eq!(parse_ref_status(&format!("-\t:{name}\t[deleted]\n"), name), RefStatus::Updated);
+        assert_eq!(parse("!", "[rejected] (stale info)"), RefStatus::Rejected("stale info".to_owned()));
         let nested = "[remote rejected] (cannot lock ref 'x': is at 1 (2))";
-        assert_eq!(of("!", nested), Fate::Rejected("cannot lock ref 'x': is at 1 (2)".to_owned()));
-        assert_eq!(of("!", "[remote failure] (remote failed to report status)"), Fate::Unknown);
-        assert_eq!(of("+", "1...2 (forced update)"), Fate::Unknown);
-        assert_eq!(fate("*\t1:refs/heads/main\t[new branch]\n", name), Fate::Unknown);
-        assert_eq!(fate("", name), Fate::Unknown);
+        assert_eq!(parse("!", nested), RefStatus::Rejected("cannot lock ref 'x': is at 1 (2)".to_owned()));
+        assert_eq!(parse("!", "[remote failure] (remote failed to report status)"), RefStatus::Unknown);
+        assert_eq!(parse("+", "1...2 (forced update)"), RefStatus::Unknown);
+        assert_eq!(parse_ref_status("*\t1:refs/heads/main\t[new branch]\n", name), RefStatus::Unknown);
+        assert_eq!(parse_ref_status("", name), RefStatus::Unknown);
     }
 }

@@ -1,75 +1,70 @@
-//! What the new commit would be: its tree, its parents, and how the branch gets there. A published branch only goes forward,
-//! and what people committed on it is kept. Writes unreachable objects only.
+//! Computes the tree and the parents of a proposal commit, so that callers can validate it before it is created.
+//!
+//! A published branch only moves forward, and the commits of users on it are kept. This step writes only
+//! unreachable objects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use git2::Oid;
 
-use super::branch::{BranchHeads, set_aside};
-use super::delta::{Path, shown};
-use super::history::History;
-use super::merge::Trees;
+use super::branch::BranchHeads;
+use super::diff::{TreePath, path_text};
+use super::hints;
+use super::history::BranchHistory;
 use super::open::Repository;
 use super::revision::Commit;
 use super::tree::Tree;
-use super::write::Changes;
+use super::user_changes::MergeTrees;
+use super::write::TreeChanges;
 use crate::failure::{Failure, refused};
 use crate::kustomize::files::Files;
 use crate::model::path::RepoPath;
+use crate::suggestion::{Hint, placeholder};
 
-/// What is to be committed.
+/// The changes to commit.
 #[derive(Debug, Clone, Copy)]
+// RENAME: CommitRequest
 pub struct Draft<'a> {
     /// The commit that the changes were made for.
     pub base: &'a Commit,
     /// The branch, `leeward/<incident>/<stage>`.
     pub branch: &'a str,
-    /// The changed files: new bytes, or `None` for a file that goes.
+    /// The new content of each changed file, or `None` to delete it.
     pub changes: &'a BTreeMap<RepoPath, Option<Vec<u8>>>,
     /// The incident, the value of the trailer `Leeward-Incident`.
     pub incident: &'a str,
 }
 
-/// What committing would do.
+/// How the commit would update the branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: BranchUpdate
 pub enum Outcome {
-    /// Nothing: this commit (the branch's, or the base itself) has these files already.
+    /// No commit is needed: this branch tip or base commit already has the changes.
     AlreadyProposed(Commit),
     /// One commit on the base.
     New,
     /// One commit on the branch, which contains the base.
-    FastForward {
-        /// The branch as it is.
-        tip: Commit,
-    },
+    FastForward { tip: Commit },
     /// A merge of the branch and the base.
-    Merge {
-        /// The branch as it is.
-        tip: Commit,
-        /// The new base.
-        base: Commit,
-    },
+    Merge { tip: Commit, base: Commit },
 }
 
-/// A commit that is decided but not made.
+/// A commit whose content is known, but which has not been created yet.
+// RENAME: PreparedCommit
 pub struct Prepared<'repo> {
     /// The files of the commit.
     pub(super) tree: Tree<'repo>,
-    /// What committing would do.
     pub(super) outcome: Outcome,
     pub(super) parents: Vec<Oid>,
-    /// The branch that moves.
     pub(super) branch: String,
-    /// The incident of the trailer.
     pub(super) incident: String,
-    /// What the local branch must still be.
+    /// The tip that the local branch must still have when it is moved.
     pub(super) expected: Option<Oid>,
-    /// The files of the base.
     pub(super) base_tree: Oid,
-    /// Whether people changed something on the branch that the base lacks.
-    pub(super) is_shared: bool,
-    /// The paths that may differ from the base: ours, and those that people changed on the branch.
-    pub(super) allowed: BTreeSet<Path>,
+    /// Whether the tree includes changes that users made on the branch.
+    pub(super) has_user_changes: bool,
+    /// The paths that may differ from the base: the planned ones and those that users changed.
+    pub(super) allowed_paths: BTreeSet<TreePath>,
 }
 
 impl Prepared<'_> {
@@ -78,64 +73,68 @@ impl Prepared<'_> {
         &self.tree
     }
 
-    /// Returns whether the files have changes of people too.
+    /// Returns whether the files include changes that users made on the branch.
+    // RENAME: has_user_changes
     pub fn is_shared(&self) -> bool {
-        self.is_shared
+        self.has_user_changes
     }
 
-    /// Returns what committing would do.
     pub fn outcome(&self) -> &Outcome {
         &self.outcome
     }
 }
 
-/// How the branch gets there: what it does, the parents, the tree, and what people changed.
 struct CommitPlan {
     outcome: Outcome,
     parents: Vec<Oid>,
     tree: Oid,
-    /// What people changed.
-    carried: Changes,
+    user_changes: TreeChanges,
 }
 
 impl Repository {
-    /// Decides what the commit of a draft would be. Refuses a branch that is not leeward's, is checked out or went two ways,
-    /// files that people changed on it, and paths that lead through links or submodules.
+    /// Prepares a commit that creates or updates a proposal branch.
+    ///
+    /// # Errors
+    /// Refuses a branch that leeward did not create, is checked out or has diverged. Also refuses to overwrite the
+    /// edits of users, and to write through symbolic links or into submodules.
     pub fn prepare(&self, draft: &Draft<'_>) -> anyhow::Result<Prepared<'_>> {
-        self.decided(draft, |base, changes| {
-            let BranchHeads { local, open } = self.tips(draft.branch, base.id())?;
-            let plan = match open {
-                None => self.fresh(base, changes)?,
-                Some(tip) => self.onward(draft, (base, &self.commit_of(tip)?), changes)?,
+        self.prepare_with(draft, |base, changes| {
+            let BranchHeads { local, unmerged } = self.branch_heads(draft.branch, base.id())?;
+            let plan = match unmerged {
+                None => self.plan_on_base(base, changes)?,
+                Some(tip) => self.plan_on_branch(draft, base, &self.read_commit(tip)?, changes)?,
             };
             Ok((plan, local))
         })
     }
 
-    /// Does the same without a pull request: the commit goes to the base's own branch, and the draft's branch only names it
-    /// here. Refuses a branch here that holds commits of people, which would be left behind.
+    /// Prepares a commit directly on the base, for a push without a pull request. The proposal branch stays local.
+    ///
+    /// # Errors
+    /// Refuses a local branch with commits of users, because resetting it would lose them.
+    // RENAME: prepare_on_base
     pub fn prepare_fresh(&self, draft: &Draft<'_>) -> anyhow::Result<Prepared<'_>> {
-        self.decided(draft, |base, changes| {
+        self.prepare_with(draft, |base, changes| {
             let local = self.tip(&format!("refs/heads/{}", draft.branch))?;
             if let Some(tip) = local
-                && !self.is_only_ours(tip, &[base.id()], draft.incident)?
+                && !self.has_only_leeward_commits(tip, &[base.id()], draft.incident)?
             {
-                let fact = format!("branch `{}` has commits that are not from leeward", draft.branch);
-                return Err(refused(fact).hint(set_aside(draft.branch)).into());
+                let message = format!("branch `{}` has commits that are not from leeward", draft.branch);
+                return Err(refused(message).hint(hints::rename_branch(draft.branch)).into());
             }
-            Ok((self.fresh(base, changes)?, local))
+            Ok((self.plan_on_base(base, changes)?, local))
         })
     }
 
-    /// Returns the decision that `plan` makes; it also tells what the local branch must still be.
-    fn decided(
+    /// Runs the steps that both kinds of commit share. `plan` also returns the current tip of the local branch.
+    fn prepare_with(
         &self,
         draft: &Draft<'_>,
-        plan: impl FnOnce(&git2::Commit<'_>, &Changes) -> anyhow::Result<(CommitPlan, Option<Oid>)>,
+        plan: impl FnOnce(&git2::Commit<'_>, &TreeChanges) -> anyhow::Result<(CommitPlan, Option<Oid>)>,
     ) -> anyhow::Result<Prepared<'_>> {
-        self.refuse_unusable(draft.branch)?;
-        let base = self.commit_of(draft.base.oid()?)?;
-        let changes = self.blobs(&Tree::new(&self.raw, base.tree_id()), draft.changes)?;
+        self.refuse_invalid_branch(draft.branch)?;
+        let base = self.read_commit(draft.base.oid()?)?;
+        let changes = self.write_blobs(&Tree::new(&self.raw, base.tree_id()), draft.changes)?;
         let (plan, expected) = plan(&base, &changes)?;
         if !matches!(plan.outcome, Outcome::AlreadyProposed(_)) {
             self.refuse_checked_out(draft.branch)?;
@@ -148,100 +147,106 @@ impl Repository {
             incident: draft.incident.to_owned(),
             expected,
             base_tree: base.tree_id(),
-            is_shared: !plan.carried.is_empty(),
-            allowed: changes.into_keys().chain(plan.carried.into_keys()).collect(),
+            has_user_changes: !plan.user_changes.is_empty(),
+            allowed_paths: changes.into_keys().chain(plan.user_changes.into_keys()).collect(),
         })
     }
 
-    /// Starts from the base.
-    fn fresh(&self, base: &git2::Commit<'_>, changes: &Changes) -> anyhow::Result<CommitPlan> {
-        let tree = self.updated(base.tree_id(), changes)?;
+    fn plan_on_base(&self, base: &git2::Commit<'_>, changes: &TreeChanges) -> anyhow::Result<CommitPlan> {
+        let tree = self.write_tree(base.tree_id(), changes)?;
         if tree == base.tree_id() {
-            return Ok(already(base));
+            return Ok(already_proposed(base));
         }
-        Ok(CommitPlan { outcome: Outcome::New, parents: vec![base.id()], tree, carried: Changes::new() })
+        Ok(CommitPlan { outcome: Outcome::New, parents: vec![base.id()], tree, user_changes: TreeChanges::new() })
     }
 
-    /// Goes on from the branch as it is; `ends` are the new base and the branch.
-    fn onward(
+    /// Plans a commit on top of `tip`, the tip of an existing proposal branch.
+    fn plan_on_branch(
         &self,
         draft: &Draft<'_>,
-        ends: (&git2::Commit<'_>, &git2::Commit<'_>),
-        changes: &Changes,
+        base: &git2::Commit<'_>,
+        tip: &git2::Commit<'_>,
+        changes: &TreeChanges,
     ) -> anyhow::Result<CommitPlan> {
-        let (base, tip) = ends;
-        let history = self.history(base.id(), tip.id(), draft.incident)?;
-        if history.marked.is_none() {
-            return Err(foreign(draft).into());
+        let history = self.branch_history(base.id(), tip.id(), draft.incident)?;
+        if history.last_with_trailer.is_none() {
+            return Err(foreign_branch_error(draft).into());
         }
-        if !self.goes_to(base.id(), &history)? {
-            // Beyond the end of a shallow clone, the base may have that commit.
-            return Err(if self.raw.is_shallow() { self.unrelated(draft) } else { elsewhere(draft).into() });
+        if !self.was_planned_on(base.id(), &history)? {
+            // In a shallow clone, the planned commit may be an ancestor beyond the boundary.
+            return Err(if self.raw.is_shallow() {
+                self.unrelated_history_error(draft)
+            } else {
+                other_base_error(draft).into()
+            });
         }
-        let has_ours = self.holds(tip, changes)?;
-        let fork = self.fork(base.id(), tip.id())?.filter(|_| !history.is_cut || !self.raw.is_shallow());
-        let Some(fork) = fork else {
-            return if has_ours { Ok(already(tip)) } else { Err(self.unrelated(draft)) };
+        let is_up_to_date = self.has_changes(tip, changes)?;
+        let ancestor = self
+            .merge_base_id(base.id(), tip.id())?
+            .filter(|_| !history.has_parentless_commit || !self.raw.is_shallow());
+        let Some(ancestor) = ancestor else {
+            return if is_up_to_date { Ok(already_proposed(tip)) } else { Err(self.unrelated_history_error(draft)) };
         };
-        let trees = Trees { fork: self.commit_of(fork)?.tree_id(), base: base.tree_id(), tip: tip.tree_id() };
-        if has_ours && !self.has_stale(trees, &history, changes)? {
-            return self.shared(tip, trees, &history, changes);
+        let trees =
+            MergeTrees { ancestor: self.read_commit(ancestor)?.tree_id(), base: base.tree_id(), tip: tip.tree_id() };
+        if is_up_to_date && !self.has_stale_files(trees, &history, changes)? {
+            return self.plan_unchanged(tip, trees, &history, changes);
         }
         self.refuse_edited(trees, &history, changes)?;
-        self.kept(ends, trees, &history, changes)
+        self.plan_update(base, tip, trees, &history, changes)
     }
 
-    /// Leaves a branch that has our files; the tree is what merging it gives, with what people changed beside them.
-    fn shared(
+    /// Plans no commit. If users changed other files, the tree is the result of merging the branch into the base.
+    fn plan_unchanged(
         &self,
         tip: &git2::Commit<'_>,
-        trees: Trees,
-        history: &History,
-        changes: &Changes,
+        trees: MergeTrees,
+        history: &BranchHistory,
+        changes: &TreeChanges,
     ) -> anyhow::Result<CommitPlan> {
-        let carried = self.carried(trees, history, changes)?;
-        if carried.is_empty() {
-            return Ok(already(tip));
+        let user_changes = self.rebase_user_changes(trees, history, changes)?;
+        if user_changes.is_empty() {
+            return Ok(already_proposed(tip));
         }
-        let all = changes.iter().chain(&carried).map(|(path, leaf)| (path.clone(), *leaf)).collect();
-        Ok(CommitPlan { tree: self.updated(trees.base, &all)?, carried, ..already(tip) })
+        let all_changes = changes.iter().chain(&user_changes).map(|(path, item)| (path.clone(), *item)).collect();
+        Ok(CommitPlan { tree: self.write_tree(trees.base, &all_changes)?, user_changes, ..already_proposed(tip) })
     }
 
-    /// Goes on with what people changed kept.
-    fn kept(
+    /// Plans a commit with the new changes and those of users. It is a merge if the base has moved.
+    fn plan_update(
         &self,
-        ends: (&git2::Commit<'_>, &git2::Commit<'_>),
-        trees: Trees,
-        history: &History,
-        changes: &Changes,
+        base: &git2::Commit<'_>,
+        tip: &git2::Commit<'_>,
+        trees: MergeTrees,
+        history: &BranchHistory,
+        changes: &TreeChanges,
     ) -> anyhow::Result<CommitPlan> {
-        let (base, tip) = ends;
-        let carried = self.carried(trees, history, changes)?;
-        let all = changes.iter().chain(&carried).map(|(path, leaf)| (path.clone(), *leaf)).collect();
-        let tree = self.updated(trees.base, &all)?;
-        if !self.contains(tip.id(), base.id())? {
-            let outcome = Outcome::Merge { tip: Commit::of(tip), base: Commit::of(base) };
-            return Ok(CommitPlan { outcome, parents: vec![tip.id(), base.id()], tree, carried });
+        let user_changes = self.rebase_user_changes(trees, history, changes)?;
+        let all_changes = changes.iter().chain(&user_changes).map(|(path, item)| (path.clone(), *item)).collect();
+        let tree = self.write_tree(trees.base, &all_changes)?;
+        if !self.history_contains(tip.id(), base.id())? {
+            let outcome = Outcome::Merge { tip: Commit::from_raw(tip), base: Commit::from_raw(base) };
+            return Ok(CommitPlan { outcome, parents: vec![tip.id(), base.id()], tree, user_changes });
         }
         if tree == tip.tree_id() {
-            return Ok(CommitPlan { carried, ..already(tip) });
+            return Ok(CommitPlan { user_changes, ..already_proposed(tip) });
         }
         Ok(CommitPlan {
-            outcome: Outcome::FastForward { tip: Commit::of(tip) },
+            outcome: Outcome::FastForward { tip: Commit::from_raw(tip) },
             parents: vec![tip.id()],
             tree,
-            carried,
+            user_changes,
         })
     }
 
-    /// Returns whether a commit holds our files as they are to be; a mode is the user's affair.
-    fn holds(&self, commit: &git2::Commit<'_>, changes: &Changes) -> anyhow::Result<bool> {
+    /// Returns whether a commit already has all the changes. File permissions are ignored.
+    fn has_changes(&self, commit: &git2::Commit<'_>, changes: &TreeChanges) -> anyhow::Result<bool> {
         let tree = Tree::new(&self.raw, commit.tree_id());
-        for (path, leaf) in changes {
-            let found = tree.leaf(&shown(path))?;
-            let is_same = match (found, leaf) {
+        for (path, item) in changes {
+            let found = tree.find_item(&path_text(path))?;
+            let is_same = match (found, item) {
                 (None, None) => true,
-                (Some(found), Some(leaf)) => found.id == leaf.id && found.mode & 0o170_000 == leaf.mode & 0o170_000,
+                (Some(found), Some(item)) => found.id == item.id && found.file_type() == item.file_type(),
                 _ => false,
             };
             if !is_same {
@@ -251,43 +256,48 @@ impl Repository {
         Ok(true)
     }
 
-    /// Returns whether the branch changes a file by an earlier commit of ours that is no file of ours any more.
-    fn has_stale(&self, trees: Trees, history: &History, changes: &Changes) -> anyhow::Result<bool> {
-        let fork = Tree::new(&self.raw, trees.fork);
+    /// Returns whether the branch still has a change by leeward to a file that is no longer in the plan.
+    fn has_stale_files(
+        &self,
+        trees: MergeTrees,
+        history: &BranchHistory,
+        changes: &TreeChanges,
+    ) -> anyhow::Result<bool> {
+        let ancestor = Tree::new(&self.raw, trees.ancestor);
         let tip = Tree::new(&self.raw, trees.tip);
-        for path in history.our_paths.iter().filter(|path| !changes.contains_key(*path)) {
-            let path = shown(path);
-            if fork.leaf(&path)? != tip.leaf(&path)? {
+        for path in history.generated_paths.iter().filter(|path| !changes.contains_key(*path)) {
+            let path = path_text(path);
+            if ancestor.find_item(&path)? != tip.find_item(&path)? {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
-    /// The refusal of a branch whose history does not meet that of the base.
-    fn unrelated(&self, draft: &Draft<'_>) -> anyhow::Error {
+    fn unrelated_history_error(&self, draft: &Draft<'_>) -> anyhow::Error {
         if self.raw.is_shallow() {
-            let fact =
+            let message =
                 format!("this shallow clone does not have the commit where branch `{}` left the base", draft.branch);
-            return refused(fact).hint("git fetch --unshallow").into();
+            return refused(message).hint(hints::fetch_full_history()).into();
         }
-        refused(format!("branch `{}` and the base have no commit in common", draft.branch)).hint("--base REV").into()
+        refused(format!("branch `{}` and the base have no commit in common", draft.branch))
+            .hint(hints::choose_base())
+            .into()
     }
 }
 
-/// The refusal of a branch of our name that somebody else made.
-fn foreign(draft: &Draft<'_>) -> Failure {
-    let fact = format!("branch `{}` exists, but has no commit from leeward", draft.branch);
-    refused(fact).hint(set_aside(draft.branch))
+fn foreign_branch_error(draft: &Draft<'_>) -> Failure {
+    let message = format!("branch `{}` exists, but has no commit from leeward", draft.branch);
+    refused(message).hint(hints::rename_branch(draft.branch))
 }
 
-/// The refusal of a branch that goes to another base: a merge of this one would take along all that this one has.
-fn elsewhere(draft: &Draft<'_>) -> Failure {
-    refused(format!("branch `{}` starts from a commit that the base does not have", draft.branch)).hint("--incident ID")
+/// Returns the error for a branch that was proposed for another base. Updating it would mix the two bases.
+fn other_base_error(draft: &Draft<'_>) -> Failure {
+    refused(format!("branch `{}` starts from a commit that the base does not have", draft.branch))
+        .hint(Hint::flag("--incident", placeholder("ID")))
 }
 
-/// Returns the plan that does nothing.
-fn already(commit: &git2::Commit<'_>) -> CommitPlan {
-    let outcome = Outcome::AlreadyProposed(Commit::of(commit));
-    CommitPlan { outcome, parents: Vec::new(), tree: commit.tree_id(), carried: Changes::new() }
+fn already_proposed(commit: &git2::Commit<'_>) -> CommitPlan {
+    let outcome = Outcome::AlreadyProposed(Commit::from_raw(commit));
+    CommitPlan { outcome, parents: Vec::new(), tree: commit.tree_id(), user_changes: TreeChanges::new() }
 }

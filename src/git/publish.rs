@@ -1,170 +1,182 @@
-//! The way of a proposal to its remote: read what is there, make the commit for it, push, and begin again where somebody
-//! was faster. Each round makes the commit again from what the remote has then; nothing is rebased as text.
-//! Must never go on when what the commit was made from changed: a person asked for another one.
+//! Publishes a proposal: fetches, creates the commit, pushes, and starts again if another push came first.
+//!
+//! Each attempt plans the commit anew instead of rebasing it. If the inputs of the plan change between attempts,
+//! publishing stops, because the result would no longer be the change that the user requested.
 
 use std::collections::BTreeMap;
 use std::thread::sleep;
-use std::time::Duration;
 
-use super::branch::Contended;
-use super::push::{Push, Turn};
-use super::remote::{Remote, Trouble};
+use super::backoff::retry_delay;
+use super::branch::BranchContention;
+use super::hints;
+use super::push::{Attempt, Push};
+use super::remote::{Remote, RemoteError};
 use super::revision::Commit;
 use crate::failure::{Failure, refused};
+use crate::suggestion::{Hint, SuggestedCommand};
 
-/// How often a push is tried that others are faster than.
+/// The default number of attempts for a push that loses a race.
+// RENAME: PUSH_ATTEMPTS
 pub const TRIES: u32 = 5;
 
-/// Where a proposal goes.
 #[derive(Debug, Clone, Copy)]
+// RENAME: PushDestination
 pub struct Destination<'a> {
-    /// The branch of the remote: leeward's own, or the one that takes changes without a pull request.
+    /// The remote branch to update: a proposal branch, or the target of a push without a pull request.
     pub branch: &'a str,
     /// The branch of the remote that the proposal starts from; `None` for the remote's default.
     pub base: Option<&'a str>,
-    /// How often it is tried, [`TRIES`] where nobody says otherwise.
+    /// The maximum number of attempts.
+    // RENAME: max_attempts
     pub tries: u32,
 }
 
-/// A commit to publish, as made in one round.
+/// The commit that one attempt tries to push.
 #[derive(Debug, Clone)]
+// RENAME: PushCandidate
 pub struct Offer {
     pub commit: Commit,
-    /// What it was made from, by name: it must be the same in every round.
+    /// The named inputs of the plan, which must be the same in every attempt.
     pub inputs: BTreeMap<String, String>,
 }
 
-/// What became of a proposal.
+/// The result of publishing a proposal.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Publication {
-    /// The commit, which is in this repository in any case.
+    /// The commit, which exists locally even if the push failed.
     pub commit: Commit,
-    /// What became of its push.
     pub push: Push,
+    // RENAME: attempts
     pub rounds: u32,
-    /// The failure to end with; `None` where the remote has the commit.
+    /// The error to report, or `None` if the remote has the commit.
     pub failure: Option<Failure>,
 }
 
 impl Remote<'_> {
-    /// Publishes what `offer` makes, in as many rounds as it takes; `None` where it makes nothing. `offer` is called after
-    /// the branch and the base were brought up to date, with the number of the round from 0; it makes the commit for what
-    /// the remote has now. Where the remote cannot be read, it is called once all the same: the commit stays here.
+    /// Pushes the commit that `create_commit` returns. Returns `None` if there is nothing to push.
+    ///
+    /// `create_commit` runs after each fetch and receives the attempt number, starting at 0. It runs once even if the
+    /// remote is unreachable, so that the commit exists locally.
     ///
     /// # Errors
-    /// Fails as `offer` does; refuses inputs that changed between rounds, a commit that does not go on from the branch, and
-    /// a first branch of an empty remote, which forges take for the default.
+    /// Passes on errors of `create_commit`. Refuses inputs that changed between attempts, a commit that is not a
+    /// fast-forward, and a proposal branch on an empty remote, where it would become the default branch.
     pub fn publish(
         &self,
-        to: &Destination<'_>,
-        mut offer: impl FnMut(u32) -> anyhow::Result<Option<Offer>>,
+        destination: &Destination<'_>,
+        mut create_commit: impl FnMut(u32) -> anyhow::Result<Option<Offer>>,
     ) -> anyhow::Result<Option<Publication>> {
-        for branch in [Some(to.branch), to.base].into_iter().flatten() {
-            refuse_no_branch(branch)?;
+        for branch in [Some(destination.branch), destination.base].into_iter().flatten() {
+            check_branch_name(branch)?;
         }
-        let mut first: Option<BTreeMap<String, String>> = None;
+        let mut first_inputs: Option<BTreeMap<String, String>> = None;
         let mut last = None;
-        let tries = to.tries.max(1);
-        for round in 0..tries {
-            let _wait = (round > 0).then(|| tracing::info_span!("wait before the next push"));
-            sleep(pause(round));
-            let seen = self.refresh(to.branch, to.base)?;
-            let made = match offer(round) {
-                // Another run in this repository was at the same branch.
-                Err(error) if error.is::<Contended>() && round + 1 < tries => continue,
-                made => made?,
+        let max_attempts = destination.tries.max(1);
+        for attempt in 0..max_attempts {
+            let _wait = (attempt > 0).then(|| tracing::info_span!("wait before the next push"));
+            sleep(retry_delay(attempt));
+            let fetched = self.fetch_branch(destination.branch, destination.base)?;
+            let candidate = match create_commit(attempt) {
+                // Another process in this repository updated the same branch.
+                Err(error) if error.is::<BranchContention>() && attempt + 1 < max_attempts => continue,
+                candidate => candidate?,
             };
-            let Some(made) = made else { return Ok(None) };
-            if let Some(name) = first.as_ref().and_then(|first| changed(first, &made.inputs)) {
-                let fact = format!("`{name}` changed at `{}` while leeward was running; nothing was pushed", self.name);
-                return Err(refused(fact).hint("run the command again").into());
+            let Some(candidate) = candidate else { return Ok(None) };
+            if let Some(first_inputs) = &first_inputs
+                && let Some(name) = changed_input(first_inputs, &candidate.inputs)
+            {
+                let message =
+                    format!("`{name}` changed at `{}` while leeward was running; nothing was pushed", self.name);
+                return Err(refused(message).hint("run the command again").into());
             }
-            first = first.or(Some(made.inputs));
-            let push = match seen {
-                Err(trouble) => Push::of(trouble),
-                Ok(seen) if seen.is_empty && to.branch.starts_with("leeward/") => return Err(self.empty().into()),
-                Ok(seen) => self.forward(&made.commit, to.branch, seen.tip, (round, tries))?,
+            first_inputs = first_inputs.or(Some(candidate.inputs));
+            let push = match fetched {
+                Err(error) => Push::from_error(error),
+                Ok(fetched) if fetched.is_empty && destination.branch.starts_with("leeward/") => {
+                    return Err(self.empty_remote_error().into());
+                }
+                Ok(fetched) => self.push_if_fast_forward(
+                    &candidate.commit,
+                    destination.branch,
+                    fetched.tip,
+                    attempt,
+                    max_attempts,
+                )?,
             };
             let is_race = matches!(push, Push::Moved { .. });
-            last = Some((made.commit, push, round + 1));
+            last = Some((candidate.commit, push, attempt + 1));
             if !is_race {
                 break;
             }
         }
-        last.map(|last| self.ended(to.branch, last)).transpose()
+        let Some((commit, push, attempts)) = last else { return Ok(None) };
+        self.finish_publication(destination.branch, commit, push, attempts).map(Some)
     }
 
-    /// Pushes where the commit goes on from the branch; `rounds` are this one and how many there may be.
-    fn forward(
+    fn push_if_fast_forward(
         &self,
         commit: &Commit,
         branch: &str,
         tip: Option<git2::Oid>,
-        (round, rounds): (u32, u32),
+        attempt: u32,
+        max_attempts: u32,
     ) -> anyhow::Result<Push> {
         let id = commit.oid()?;
-        let turn = if round + 1 < rounds { Turn::More } else { Turn::Last };
+        let attempt_kind = if attempt + 1 < max_attempts { Attempt::WillRetry } else { Attempt::Last };
         match tip {
-            Some(tip) if !self.repository.contains(id, tip)? => {
-                if round == 0 {
+            Some(tip) if !self.repository.history_contains(id, tip)? => {
+                if attempt == 0 {
                     // The branch may have moved between reading it and making the commit.
                     return Ok(Push::Moved { to: None });
                 }
-                let fact =
+                let message =
                     format!("branch `{branch}` on `{}` has commits that the proposal does not include", self.name);
-                Err(refused(fact).hint(format!("--base {}/{branch}", self.name)).into())
+                Err(refused(message).hint(Hint::flag("--base", format!("{}/{branch}", self.name))).into())
             }
-            tip => self.push(Some(id), branch, tip, turn),
+            tip => self.push(Some(id), branch, tip, attempt_kind),
         }
     }
 
-    /// Notes what is published and says how it ended.
-    fn ended(&self, branch: &str, last: (Commit, Push, u32)) -> anyhow::Result<Publication> {
-        let (commit, mut push, rounds) = last;
+    /// Updates the local references after a successful push, and builds the result.
+    fn finish_publication(
+        &self,
+        branch: &str,
+        commit: Commit,
+        mut push: Push,
+        attempts: u32,
+    ) -> anyhow::Result<Publication> {
         if push.is_there() {
-            self.repository.note_published(&self.followed(&self.address, branch), commit.oid()?)?;
+            self.repository.update_tracking_ref(&self.tracking_ref(&self.push_remote, branch), commit.oid()?)?;
             if branch.starts_with("leeward/") {
-                self.repository.follow_published(branch, commit.oid()?)?;
+                self.repository.sync_local_branch(branch, commit.oid()?)?;
             }
         }
         if let Push::Moved { to } = &mut push {
-            *to = Trouble::or(self.tip(branch))?.ok().flatten().map(|id| id.to_string());
+            *to = RemoteError::catch(self.tip(branch))?.ok().flatten().map(|id| id.to_string());
         }
-        let failure = self.failure(&push, branch, &commit);
-        Ok(Publication { commit, push, rounds, failure })
+        let failure = self.push_failure(&push, branch, &commit);
+        Ok(Publication { commit, push, rounds: attempts, failure })
     }
 
-    /// The refusal of a remote that has no branch yet.
-    fn empty(&self) -> Failure {
-        let fact = format!("remote `{}` is empty: the first branch that is pushed would become its default", self.name);
-        refused(fact).hint(format!("git push {} HEAD", self.name))
+    fn empty_remote_error(&self) -> Failure {
+        let message =
+            format!("remote `{}` is empty: the first branch that is pushed would become its default", self.name);
+        refused(message).hint(SuggestedCommand::git("push").operand(&self.name).operand("HEAD"))
     }
 }
 
-/// Refuses a text that is no name of a branch: among the arguments of git it could mean more.
-fn refuse_no_branch(text: &str) -> Result<(), Failure> {
+/// Refuses an invalid branch name, which Git could interpret as an option or a refspec.
+fn check_branch_name(text: &str) -> Result<(), Failure> {
     if git2::Reference::is_valid_name(&format!("refs/heads/{text}")) && !text.starts_with(['-', '+']) {
         return Ok(());
     }
-    Err(refused(format!("`{}` is not a valid branch name", text.escape_debug())).hint("--push-to BRANCH"))
+    Err(refused(format!("`{}` is not a valid branch name", text.escape_debug())).hint(hints::choose_target_branch()))
 }
 
-/// Returns the name of an input that is not what it was.
-fn changed<'a>(before: &'a BTreeMap<String, String>, now: &'a BTreeMap<String, String>) -> Option<&'a String> {
-    let gone = before.iter().filter(|(name, value)| now.get(*name) != Some(value)).map(|(name, _)| name);
-    gone.chain(now.keys().filter(|name| !before.contains_key(*name))).next()
-}
-
-/// The pause after the first try; it doubles.
-const FIRST_PAUSE: Duration = Duration::from_millis(200);
-
-/// Returns how long to wait before a round: nothing before the first, then twice as long each time, and by chance up to
-/// half as long again, so that those who wait for each other part.
-pub(super) fn pause(round: u32) -> Duration {
-    let Some(doublings) = round.checked_sub(1) else { return Duration::ZERO };
-    let pause = FIRST_PAUSE * 2_u32.pow(doublings.min(6));
-    // Without a source of chance, everybody waits the same time.
-    pause + pause * (getrandom::u32().unwrap_or(0) % 64) / 128
+/// Returns the name of an input that was changed, removed or added.
+fn changed_input<'a>(before: &'a BTreeMap<String, String>, now: &'a BTreeMap<String, String>) -> Option<&'a String> {
+    let changed_or_removed = before.iter().filter(|(name, value)| now.get(*name) != Some(value)).map(|(name, _)| name);
+    changed_or_removed.chain(now.keys().filter(|name| !before.contains_key(*name))).next()
 }
 
 #[cfg(test)]
@@ -177,18 +189,9 @@ mod tests {
             pairs.iter().map(|(name, id)| ((*name).to_owned(), (*id).to_owned())).collect()
         };
         let before = inputs(&[("a", "1"), ("b", "2")]);
-        assert_eq!(changed(&before, &inputs(&[("a", "1"), ("b", "2")])), None);
-        assert_eq!(changed(&before, &inputs(&[("a", "1"), ("b", "3")])).unwrap(), "b");
-        assert_eq!(changed(&before, &inputs(&[("a", "1")])).unwrap(), "b");
-        assert_eq!(changed(&before, &inputs(&[("a", "1"), ("b", "2"), ("c", "3")])).unwrap(), "c");
-    }
-
-    #[test]
-    fn waits_longer_each_time_and_not_at_first() {
-        assert_eq!(pause(0), Duration::ZERO);
-        for round in 1..6 {
-            let least = FIRST_PAUSE * 2_u32.pow(round - 1);
-            assert!((least..least * 3 / 2).contains(&pause(round)));
-        }
+        assert_eq!(changed_input(&before, &inputs(&[("a", "1"), ("b", "2")])), None);
+        assert_eq!(changed_input(&before, &inputs(&[("a", "1"), ("b", "3")])).unwrap(), "b");
+        assert_eq!(changed_input(&before, &inputs(&[("a", "1")])).unwrap(), "b");
+        assert_eq!(changed_input(&before, &inputs(&[("a", "1"), ("b", "2"), ("c", "3")])).unwrap(), "c");
     }
 }

@@ -1,179 +1,193 @@
-//! One push of one commit to one branch, or of its removal: with a lease on the value that was read, forward only, and never taken for done
-//! unless the remote said so or is seen to have it. Must never write over a commit: git takes a lease that holds as leave
-//! to go any way, so that the way is checked here.
+//! Makes one attempt to update or delete a remote branch.
+//!
+//! `--force-with-lease` makes the push a compare-and-swap. It would also allow rewriting history, so this module
+//! checks for a fast-forward itself. A push succeeds only if the remote confirms it or is seen to have the commit.
 
 use std::path::PathBuf;
 use std::thread::sleep;
 
 use git2::Oid;
 
-use super::porcelain::{Fate, fate};
-use super::publish::pause;
-use super::refusal::{Bar, is_race};
-use super::remote::{Obstacle, Remote, Trouble};
+use super::backoff::retry_delay;
+use super::porcelain::{RefStatus, parse_ref_status};
+use super::rejection::{Bar, is_race};
+use super::remote::{Remote, RemoteError, RemoteErrorKind};
 use super::revision::Commit;
 use crate::failure::{Failure, outside};
-use crate::model::shell::quoted;
+use crate::suggestion::SuggestedCommand;
 
-/// What became of a push.
+/// The result of a push. `messages` holds the redacted output of Git and the server.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: PushOutcome
 pub enum Push {
-    /// The remote took the commit.
     Pushed,
-    /// The remote had it already.
+    /// The remote branch was already in the requested state.
     AlreadyThere,
-    /// Somebody else was faster each time; nothing was written over.
+    /// Another push moved the branch first. Nothing was overwritten.
     Moved {
-        /// Where the branch stood when it was read last; `None` where it was gone or could not be read.
+        /// The last known tip, or `None` if the branch was deleted or could not be read.
         to: Option<String>,
     },
-    /// The remote does not take it.
+    /// The remote rejected the push.
     Refused {
-        /// What stands against it.
+        // RENAME: reason
         bar: Bar,
-        /// What it said, as it may be shown.
-        said: Vec<String>,
+        messages: Vec<String>,
     },
-    /// The remote did not answer; it has not taken the commit.
+    /// The remote did not respond and does not have the commit.
     Unreachable {
-        /// What was said, as it may be shown.
-        said: Vec<String>,
+        messages: Vec<String>,
     },
-    /// The remote does not accept who pushes.
+    /// The remote did not accept the credentials.
     AuthFailed {
-        /// What was said, as it may be shown.
-        said: Vec<String>,
+        messages: Vec<String>,
     },
     /// The connection ended after the commit was sent, and the remote could not be read again.
+    // RENAME: Unconfirmed
     Unclear {
-        /// What was said, as it may be shown.
-        said: Vec<String>,
+        messages: Vec<String>,
     },
 }
 
-/// Whether another push may follow one that a race stopped.
+/// Whether the caller will try again after a lost race.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
-    /// Another may.
-    More,
-    /// It is the last: a race in which nobody else moved the branch is none.
+pub(super) enum Attempt {
+    WillRetry,
+    /// An apparent race is reported as a rejection if the branch has not actually moved.
     Last,
 }
 
 impl Remote<'_> {
-    /// Pushes a commit to a branch that must stand at `expected`, from which the commit descends; `None` removes the branch.
+    /// Fast-forwards a remote branch from `expected` to `commit`. If `commit` is `None`, deletes the branch.
     pub(super) fn push(
         &self,
         commit: Option<Oid>,
         branch: &str,
         expected: Option<Oid>,
-        turn: Turn,
+        attempt_kind: Attempt,
     ) -> anyhow::Result<Push> {
         if expected == commit {
             return Ok(Push::AlreadyThere);
         }
         if let (Some(commit), Some(expected)) = (commit, expected) {
             anyhow::ensure!(
-                self.repository.contains(commit, expected)?,
+                self.repository.history_contains(commit, expected)?,
                 "internal error: the push would write over `{expected}`"
             );
         }
         let name = format!("refs/heads/{branch}");
-        let text = |id: Option<Oid>| id.map(|id| id.to_string()).unwrap_or_default();
-        let lease = format!("--force-with-lease={name}:{}", text(expected));
-        let spec = format!("{}:{name}", text(commit));
-        let ended = self.program.remote(&["push", "--porcelain", "--no-verify", &lease, "--", &self.address, &spec])?;
-        Ok(match fate(&ended.output, &name) {
-            Fate::Taken => Push::Pushed,
-            Fate::Same => Push::AlreadyThere,
-            Fate::Rejected(reason) => {
-                let mut said = self.said(&remarks(&ended.errors));
-                said.extend(self.said(&reason));
-                let is_race = is_race(&reason, &said);
-                if is_race && (turn == Turn::More || Trouble::or(self.tip(branch))? != Ok(expected)) {
+        let id_or_empty = |id: Option<Oid>| id.map(|id| id.to_string()).unwrap_or_default();
+        let lease = format!("--force-with-lease={name}:{}", id_or_empty(expected));
+        let refspec = format!("{}:{name}", id_or_empty(commit));
+        let result = self.program.run_remote(&[
+            "push",
+            "--porcelain",
+            "--no-verify",
+            &lease,
+            "--",
+            &self.push_remote,
+            &refspec,
+        ])?;
+        Ok(match parse_ref_status(&result.output, &name) {
+            RefStatus::Updated => Push::Pushed,
+            RefStatus::UpToDate => Push::AlreadyThere,
+            RefStatus::Rejected(reason) => {
+                let mut messages = self.redacted_lines(&server_lines(&result.errors));
+                messages.extend(self.redacted_lines(&reason));
+                let is_race = is_race(&reason, &messages);
+                if is_race
+                    && (attempt_kind == Attempt::WillRetry || RemoteError::catch(self.tip(branch))? != Ok(expected))
+                {
                     return Ok(Push::Moved { to: None });
                 }
-                Push::Refused { bar: Bar::of(&reason, &said), said }
+                Push::Refused { bar: Bar::from_messages(&reason, &messages), messages }
             }
-            Fate::Unknown => self.read_again(commit, branch, expected, self.trouble(&ended))?,
+            RefStatus::Unknown => {
+                self.check_unconfirmed_push(commit, branch, expected, self.classify_error(&result))?
+            }
         })
     }
 
-    /// Decides by what the remote has, where what it did is not known.
-    fn read_again(
+    /// Determines the result of a push that reported no status, by reading the remote branch.
+    fn check_unconfirmed_push(
         &self,
         commit: Option<Oid>,
         branch: &str,
         expected: Option<Oid>,
-        trouble: Trouble,
+        error: RemoteError,
     ) -> anyhow::Result<Push> {
-        if matches!(trouble.obstacle, Obstacle::Denied | Obstacle::Missing | Obstacle::Down) {
-            return Ok(Push::of(trouble));
+        if matches!(error.kind, RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Down) {
+            return Ok(Push::from_error(error));
         }
-        sleep(pause(1));
-        Ok(match Trouble::or(self.tip(branch))? {
+        sleep(retry_delay(1));
+        Ok(match RemoteError::catch(self.tip(branch))? {
             Ok(tip) if tip == commit => Push::Pushed,
-            Ok(tip) if tip == expected => Push::of(trouble),
+            Ok(tip) if tip == expected => Push::from_error(error),
             Ok(_) => Push::Moved { to: None },
-            Err(again) => Push::Unclear { said: [trouble.said, again.said].concat() },
+            Err(read_error) => Push::Unclear { messages: [error.messages, read_error.messages].concat() },
         })
     }
 }
 
 impl Push {
-    /// Returns what a remote that could not be asked comes to, where nothing was sent.
-    pub(super) fn of(trouble: Trouble) -> Self {
-        match trouble.obstacle {
-            Obstacle::Denied => Self::AuthFailed { said: trouble.said },
-            _ => Self::Unreachable { said: trouble.said },
+    /// Returns the result for a remote that failed before it received the commit.
+    pub(super) fn from_error(error: RemoteError) -> Self {
+        match error.kind {
+            RemoteErrorKind::Denied => Self::AuthFailed { messages: error.messages },
+            _ => Self::Unreachable { messages: error.messages },
         }
     }
 
     /// Returns whether the remote has the commit.
+    // RENAME: is_success
     pub fn is_there(&self) -> bool {
         matches!(self, Self::Pushed | Self::AlreadyThere)
     }
 }
 
 impl Remote<'_> {
-    /// Returns the failure (exit 4) of a push that did not get there; `None` where it did.
-    pub(super) fn failure(&self, push: &Push, branch: &str, commit: &Commit) -> Option<Failure> {
+    /// Returns the error to report for a push, or `None` if it succeeded.
+    pub(super) fn push_failure(&self, push: &Push, branch: &str, commit: &Commit) -> Option<Failure> {
         let remote = &self.name;
-        let at = quoted(&self.repository.folder().components().collect::<PathBuf>().to_string_lossy());
-        let spec = quoted(&format!("{}:refs/heads/{branch}", commit.id));
-        let by_hand = format!("git -C {at} push {} {spec}", quoted(remote));
+
+        // Collecting the components removes the trailing slash.
+        let folder: PathBuf = self.repository.folder().components().collect();
+        let git = |subcommand| SuggestedCommand::git(subcommand).in_repository(&folder, None).operand(remote);
+        let manual_push = git("push").operand(format!("{}:refs/heads/{branch}", commit.id));
         Some(match push {
             Push::Pushed | Push::AlreadyThere => return None,
             Push::Moved { to } => {
                 let now = to.as_ref().map(|to| format!(" (now at `{to:.7}`)")).unwrap_or_default();
-                let fact = format!("gave up: `{branch}` on `{remote}` kept changing{now}; nothing was overwritten");
-                outside(fact).hint("run the command again")
+                let message = format!("gave up: `{branch}` on `{remote}` kept changing{now}; nothing was overwritten");
+                outside(message).hint("run the command again")
             }
-            Push::Refused { bar, said } => {
-                let fact = format!("`{remote}` rejected branch `{branch}`: {}", words(said));
-                outside(fact).hint(bar.way_out(branch).map_or(by_hand, str::to_owned))
+            Push::Refused { bar: reason, messages } => {
+                let message = format!("`{remote}` rejected branch `{branch}`: {}", join_messages(messages));
+                outside(message).hint(reason.hint(branch).unwrap_or_else(|| manual_push.into()))
             }
-            Push::Unreachable { said } => {
-                outside(format!("cannot reach `{remote}`, so the commit is only in this repository: {}", words(said)))
-                    .hint(by_hand)
+            Push::Unreachable { messages } => outside(format!(
+                "cannot reach `{remote}`, so the commit is only in this repository: {}",
+                join_messages(messages)
+            ))
+            .hint(manual_push),
+            Push::AuthFailed { messages } => {
+                outside(format!("authentication to `{remote}` failed: {}", join_messages(messages))).hint(manual_push)
             }
-            Push::AuthFailed { said } => {
-                outside(format!("authentication to `{remote}` failed: {}", words(said))).hint(by_hand)
-            }
-            Push::Unclear { said } => {
-                outside(format!("whether `{remote}` accepted branch `{branch}` is not known: {}", words(said)))
-                    .hint(format!("git -C {at} ls-remote {remote} refs/heads/{branch}"))
-            }
+            Push::Unclear { messages } => outside(format!(
+                "whether `{remote}` accepted branch `{branch}` is not known: {}",
+                join_messages(messages)
+            ))
+            .hint(git("ls-remote").operand(format!("refs/heads/{branch}"))),
         })
     }
 }
 
-/// Returns the lines of the other side where it said something, else all.
-fn remarks(errors: &str) -> String {
-    let remarks: Vec<&str> = errors.lines().filter(|line| line.starts_with("remote:")).collect();
-    if remarks.is_empty() { errors.to_owned() } else { remarks.join("\n") }
+/// Returns the lines of stderr that came from the server, or all of it if there are none.
+fn server_lines(stderr: &str) -> String {
+    let lines: Vec<&str> = stderr.lines().filter(|line| line.starts_with("remote:")).collect();
+    if lines.is_empty() { stderr.to_owned() } else { lines.join("\n") }
 }
 
-pub(super) fn words(said: &[String]) -> String {
-    if said.is_empty() { "git gave no reason".to_owned() } else { said.join("; ") }
+pub(super) fn join_messages(messages: &[String]) -> String {
+    if messages.is_empty() { "git gave no reason".to_owned() } else { messages.join("; ") }
 }

@@ -1,123 +1,138 @@
-//! The remote that is pushed to: which one, under which address, and what keeps it from answering.
-//! Must never show an address with its user, nor put one among the arguments of a program.
+//! Selects the remote to push to, lists its references, and classifies connection errors.
+//!
+//! A remote URL can contain credentials. They are never displayed or passed as a command-line argument.
 
 use std::time::Duration;
 
 use anyhow::Context as _;
 use git2::Oid;
 
-use super::fault::fault;
+use super::config::{GitConfig, env_variable};
+use super::error::git_error;
 use super::open::Repository;
-use super::program::Program;
-use super::refusal::meaning;
-use super::settings::{Settings, variable};
+use super::program::GitProgram;
+use super::rejection::classify;
 use crate::failure::{Failure, refused};
 use crate::model::name::nearest;
 use crate::model::percent::decoded;
 use crate::model::url::without_user;
 use crate::process::{End, Ended};
 use crate::redact::{FORGE_TOKENS, Redactor};
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
-/// A remote that is asked and pushed to.
+/// A remote to fetch from and push to.
 pub struct Remote<'repo> {
     pub(super) repository: &'repo Repository,
-    /// The program that goes there.
-    pub(super) program: Program,
+    pub(super) program: GitProgram,
     pub(super) name: String,
-    /// What git is told to go to: the name, or that of the remote's other address, the one for pushes.
-    pub(super) address: String,
-    /// Where that is, without a user.
+    /// The remote name to use for pushes: `name`, or a temporary remote if the push URL differs from the fetch URL.
+    pub(super) push_remote: String,
+    /// The push URL without credentials.
     url: String,
-    /// What must not be shown.
+    /// Masks credentials in the output of Git.
     pub(super) redactor: Redactor,
 }
 
-/// What kept a remote from answering.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Obstacle {
-    /// It does not accept who asks, or who it is was not told.
+pub(super) enum RemoteErrorKind {
+    /// Authentication or host key verification failed.
     Denied,
     /// There is no repository at the address.
     Missing,
-    /// No connection came about.
+    /// No connection could be established.
     Down,
-    /// It broke off, or ended without a word that is known.
+    /// The connection was interrupted, or the error is not recognized.
     Broken,
-    TimeOver,
+    TimedOut,
 }
 
-/// A remote that did not answer, with what was said.
+/// A failed attempt to contact the remote.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("the remote did not answer")]
-pub(super) struct Trouble {
-    /// What kept it.
-    pub(super) obstacle: Obstacle,
-    /// What was said, as it may be shown.
-    pub(super) said: Vec<String>,
+pub(super) struct RemoteError {
+    pub(super) kind: RemoteErrorKind,
+    /// The redacted output of Git and the server.
+    pub(super) messages: Vec<String>,
 }
 
-/// What a remote has.
+/// The result of `git ls-remote`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Listed {
-    /// The references that were asked for, by their full names, and `HEAD`.
-    pub(super) found: Vec<(String, Oid)>,
-    /// The branch that its head names.
+pub(super) struct RemoteRefs {
+    /// The full names and ids of `HEAD` and of the requested references that exist.
+    pub(super) refs: Vec<(String, Oid)>,
+    /// The remote's default branch.
     pub(super) head: Option<String>,
 }
 
-impl Trouble {
-    /// Returns an answer, or why there is none; any other failure stays one.
-    pub(super) fn or<T>(answer: anyhow::Result<T>) -> anyhow::Result<Result<T, Self>> {
-        answer.map_or_else(|error| error.downcast().map(Err), |answer| Ok(Ok(answer)))
+impl RemoteError {
+    /// Moves a `RemoteError` into the inner result for the caller to handle. Other errors stay in the outer one.
+    pub(super) fn catch<T>(result: anyhow::Result<T>) -> anyhow::Result<Result<T, Self>> {
+        match result {
+            Ok(value) => Ok(Ok(value)),
+            Err(error) => error.downcast().map(Err),
+        }
     }
 }
 
-/// The most lines of what was said that are kept, and the most characters of one.
-const SAID: (usize, usize) = (12, 300);
-/// What git and ssh say, and what it means; the first that is found counts.
-const WORDS: [(Obstacle, &str); 6] = [
-    (Obstacle::Denied, "authentication failed|could not read username|could not read password|prompts disabled"),
+const MAX_MESSAGE_LINES: usize = 12;
+const MAX_LINE_CHARS: usize = 300;
+/// The phrases that Git and SSH use for each kind of error, in the format of [`classify`].
+const ERROR_PHRASES: [(RemoteErrorKind, &str); 6] = [
+    (RemoteErrorKind::Denied, "authentication failed|could not read username|could not read password|prompts disabled"),
     (
-        Obstacle::Denied,
+        RemoteErrorKind::Denied,
         "permission denied|access denied|access to this repository|invalid credentials|error: 401|error: 403",
     ),
-    (Obstacle::Denied, "host key verification failed|too many authentication failures"),
-    (Obstacle::Missing, "repository not found|' not found|error: 404|a git repository|does not exist"),
-    (Obstacle::Down, "could not resolve|failed to connect|couldn't connect|connection refused|connection timed out"),
-    (Obstacle::Down, "no route to host|network is unreachable|certificate"),
+    (RemoteErrorKind::Denied, "host key verification failed|too many authentication failures"),
+    (RemoteErrorKind::Missing, "repository not found|' not found|error: 404|a git repository|does not exist"),
+    (
+        RemoteErrorKind::Down,
+        "could not resolve|failed to connect|couldn't connect|connection refused|connection timed out",
+    ),
+    (RemoteErrorKind::Down, "no route to host|network is unreachable|certificate"),
 ];
 
 impl Repository {
-    /// Returns the remote of a name, or the one that counts: the checked-out branch's, else `origin`, else the only one.
-    /// `time` is how long each call that uses the network may take.
+    /// Returns the named remote. The default is the checked-out branch's remote, then `origin`, then the only one.
+    /// `timeout` limits each network call.
     ///
     /// # Errors
-    /// Refuses a name that is no remote's, a choice that cannot be made, and a remote that is pushed to several places;
-    /// fails when the `git` program is not there or too old.
-    pub fn remote_for(&self, name: Option<&str>, time: Duration) -> anyhow::Result<Remote<'_>> {
+    /// Refuses an unknown name, an ambiguous default, and a remote with several push URLs.
+    /// Fails if the `git` program is missing or too old.
+    // RENAME: open_remote
+    pub fn remote_for(&self, name: Option<&str>, timeout: Duration) -> anyhow::Result<Remote<'_>> {
         let name = self.remote_name(name).context("failed to choose the remote")?;
-        let mut program = Program::find(self, time)?;
+        let mut program = GitProgram::find(self, timeout)?;
         let context = || format!("failed to read the address of remote `{name}`");
-        let fetched = urls(&program, &["remote", "get-url", "--all", "--", &name]).with_context(context)?;
-        let pushed = urls(&program, &["remote", "get-url", "--push", "--all", "--", &name]).with_context(context)?;
-        let redactor = Redactor::new(credentials(&self.settings()?, fetched.iter().chain(&pushed))?);
-        let [url] = pushed.as_slice() else { return Err(several(&name, pushed.len()).into()) };
-        // A remote that mirrors takes no single branch.
-        program.set(&format!("remote.{name}.mirror"), "false");
-        let address = if fetched.first() == Some(url) { name.clone() } else { format!("leeward-{name}") };
-        if address != name {
-            program.set(&format!("remote.{address}.url"), url);
+        let fetch_urls = read_urls(&program, &["remote", "get-url", "--all", "--", &name]).with_context(context)?;
+        let push_urls =
+            read_urls(&program, &["remote", "get-url", "--push", "--all", "--", &name]).with_context(context)?;
+        let redactor = Redactor::new(credentials(&self.config()?, fetch_urls.iter().chain(&push_urls))?);
+        let [url] = push_urls.as_slice() else { return Err(multiple_push_urls_error(&name, push_urls.len()).into()) };
+
+        // Git refuses to push a single branch to a remote that is configured as a mirror.
+        program.set_config(&format!("remote.{name}.mirror"), "false");
+        let remote_name = if fetch_urls.first() == Some(url) { name.clone() } else { format!("leeward-{name}") };
+        if remote_name != name {
+            program.set_config(&format!("remote.{remote_name}.url"), url);
         }
-        Ok(Remote { repository: self, program, name, address, url: without_user(url).into_owned(), redactor })
+        Ok(Remote {
+            repository: self,
+            program,
+            name,
+            push_remote: remote_name,
+            url: without_user(url).into_owned(),
+            redactor,
+        })
     }
 
-    /// Returns where the remote that counts is pushed to, `insteadOf` applied, without a user; `None` where none counts. Asks
-    /// no program and no network.
+    /// Returns the push URL of the default remote, after `insteadOf` and without credentials.
+    /// This needs neither the `git` program nor the network.
     pub fn remote_url(&self) -> anyhow::Result<Option<String>> {
         let Ok(name) = self.remote_name(None) else { return Ok(None) };
         let context = || format!("failed to read the address of remote `{name}`");
-        let remote = self.raw.find_remote(&name).map_err(fault).with_context(context)?;
-        let url = remote.pushurl().map_err(fault).with_context(context)?.or(remote.url().ok());
+        let remote = self.raw.find_remote(&name).map_err(git_error).with_context(context)?;
+        let url = remote.pushurl().map_err(git_error).with_context(context)?.or(remote.url().ok());
         Ok(url.map(|url| without_user(url).into_owned()))
     }
 
@@ -127,24 +142,26 @@ impl Repository {
             if names.iter().any(|known| known == name) {
                 return Ok(name.to_owned());
             }
-            let fact = format!("there is no remote `{}`", name.escape_debug());
+            let message = format!("there is no remote `{}`", name.escape_debug());
             return Err(match nearest(name, names.iter().map(String::as_str)).or(names.first().map(String::as_str)) {
-                Some(nearest) => refused(fact).hint(format!("--remote {nearest}")),
-                None => refused(fact).hint(format!("git remote add {name} URL")),
+                Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
+                None => refused(message)
+                    .hint(SuggestedCommand::git("remote").operand("add").operand(name).operand(placeholder("URL"))),
             }
             .into());
         }
-        let flag = || {
-            names.first().map_or_else(|| "git remote add origin URL".to_owned(), |first| format!("--remote {first}"))
+        let hint = || match names.first() {
+            Some(first) => Hint::flag("--remote", first),
+            None => SuggestedCommand::git("remote").operand("add").operand("origin").operand(placeholder("URL")).into(),
         };
-        let chosen = self.remote().map_err(|error| match error.downcast::<Failure>() {
-            Ok(failure) => failure.hint(flag()).into(),
+        let chosen = self.default_remote().map_err(|error| match error.downcast::<Failure>() {
+            Ok(failure) => failure.hint(hint()).into(),
             Err(error) => error,
         })?;
         match chosen {
             Some(name) => Ok(name),
-            None if names.is_empty() => Err(refused("the repository has no remote").hint(flag()).into()),
-            None => Err(refused("a bare mirror follows no remote by itself").hint(flag()).into()),
+            None if names.is_empty() => Err(refused("the repository has no remote").hint(hint()).into()),
+            None => Err(refused("a bare mirror follows no remote by itself").hint(hint()).into()),
         }
     }
 }
@@ -154,97 +171,108 @@ impl Remote<'_> {
         &self.name
     }
 
-    /// Returns where it is pushed to, `insteadOf` applied, without user and password: for a person, and to tell the forge.
+    /// Returns the push URL, after `insteadOf` and without credentials.
     pub fn url(&self) -> &str {
         &self.url
     }
 
-    /// Returns the name of the reference that follows a branch of an address. What the address for pushes has under the name
-    /// of a branch that is fetched from elsewhere must not pass for that.
-    pub(super) fn followed(&self, address: &str, branch: &str) -> String {
-        let is_fetched = address == self.name || branch.starts_with("leeward/");
+    /// Returns the local reference that tracks `branch` of the remote `remote_name`.
+    ///
+    /// Ordinary branches of a separate push URL go under `refs/leeward`, apart from those of the fetch URL.
+    pub(super) fn tracking_ref(&self, remote_name: &str, branch: &str) -> String {
+        let is_fetched = remote_name == self.name || branch.starts_with("leeward/");
         let folder = if is_fetched { "refs/remotes" } else { "refs/leeward" };
         format!("{folder}/{}/{branch}", self.name)
     }
 
-    /// Runs git with arguments that only read from a remote, and returns what it printed.
-    pub(super) fn ask(&self, args: &[&str]) -> anyhow::Result<String> {
-        let ended = self.program.remote(args)?;
-        if ended.end == End::Success { Ok(ended.output) } else { Err(self.trouble(&ended).into()) }
+    /// Runs a Git command that reads from the remote, and returns its stdout.
+    pub(super) fn query(&self, args: &[&str]) -> anyhow::Result<String> {
+        let result = self.program.run_remote(args)?;
+        if result.end == End::Success { Ok(result.output) } else { Err(self.classify_error(&result).into()) }
     }
 
-    /// Asks an address for references by their full names; what is not there is left out.
-    pub(super) fn list(&self, address: &str, names: &[String]) -> anyhow::Result<Listed> {
-        let mut args = vec!["ls-remote", "--symref", "--", address, "HEAD"];
+    /// Lists `HEAD` and the references with these full names.
+    pub(super) fn list(&self, remote_name: &str, names: &[String]) -> anyhow::Result<RemoteRefs> {
+        let mut args = vec!["ls-remote", "--symref", "--", remote_name, "HEAD"];
         args.extend(names.iter().map(String::as_str));
-        let output = self.ask(&args)?;
-        let mut found = Vec::new();
+        let output = self.query(&args)?;
+        let mut refs = Vec::new();
         let mut head = None;
         for (id, name) in output.lines().filter_map(|line| line.split_once('\t')) {
             if let Some(target) = id.strip_prefix("ref: ").filter(|_| name == "HEAD") {
-                // What it says becomes part of a refspec.
+                // The name comes from the server and becomes part of a refspec, so validate it.
                 let target = target.strip_prefix("refs/heads/").filter(|_| git2::Reference::is_valid_name(target));
                 head = target.map(str::to_owned);
-            } else if name == "HEAD" || names.iter().any(|asked| asked == name) {
-                found.push((
+            } else if name == "HEAD" || names.iter().any(|requested| requested == name) {
+                refs.push((
                     name.to_owned(),
-                    Oid::from_str(id).map_err(fault).context("failed to read what the remote lists")?,
+                    Oid::from_str(id).map_err(git_error).context("failed to read what the remote lists")?,
                 ));
             }
         }
-        Ok(Listed { found, head })
+        Ok(RemoteRefs { refs, head })
     }
 
-    /// Returns where a branch of the remote stands now.
+    /// Queries the remote for the current tip of a branch.
     pub(super) fn tip(&self, branch: &str) -> anyhow::Result<Option<Oid>> {
         let name = format!("refs/heads/{branch}");
-        let found = self.list(&self.address, std::slice::from_ref(&name))?.found;
-        Ok(found.into_iter().find(|(found, _)| *found == name).map(|(_, id)| id))
+        let refs = self.list(&self.push_remote, std::slice::from_ref(&name))?.refs;
+        Ok(refs.into_iter().find(|(refs, _)| *refs == name).map(|(_, id)| id))
     }
 
-    /// Returns what kept the remote from answering, by what was said.
-    pub(super) fn trouble(&self, ended: &Ended) -> Trouble {
-        let mut said = self.said(&ended.errors);
-        if ended.end == End::TimeOver {
-            said.push(format!("no answer within {} s", self.program.time.as_secs_f32()));
-            return Trouble { obstacle: Obstacle::TimeOver, said };
+    pub(super) fn classify_error(&self, result: &Ended) -> RemoteError {
+        let mut messages = self.redacted_lines(&result.errors);
+        if result.end == End::TimeOver {
+            messages.push(format!("no answer within {} s", self.program.timeout.as_secs_f32()));
+            return RemoteError { kind: RemoteErrorKind::TimedOut, messages };
         }
-        let text = ended.errors.to_lowercase();
-        Trouble { obstacle: meaning(&text, &WORDS).unwrap_or(Obstacle::Broken), said }
+        let text = result.errors.to_lowercase();
+        RemoteError { kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::Broken), messages }
     }
 
-    /// Returns the lines that say something of what git and the other side said, as they may be shown.
-    pub(super) fn said(&self, text: &str) -> Vec<String> {
+    /// Returns the informative lines of Git's output, redacted and shortened.
+    pub(super) fn redacted_lines(&self, text: &str) -> Vec<String> {
         let lines = text.split(['\n', '\r']).map(|line| line.trim_start_matches("remote:").trim());
-        let says = |line: &&str| !line.is_empty() && !line.starts_with("hint:") && !line.chars().all(|c| c == '=');
-        lines.filter(says).take(SAID.0).map(|line| self.redactor.message(line, SAID.1)).collect()
+        let is_informative =
+            |line: &&str| !line.is_empty() && !line.starts_with("hint:") && !line.chars().all(|c| c == '=');
+        lines
+            .filter(is_informative)
+            .take(MAX_MESSAGE_LINES)
+            .map(|line| self.redactor.message(line, MAX_LINE_CHARS))
+            .collect()
     }
 }
 
-/// Returns the credentials that git is given: in addresses, in headers of the settings, in the environment.
-fn credentials<'a>(settings: &Settings, urls: impl Iterator<Item = &'a String>) -> anyhow::Result<Vec<String>> {
-    let mut found = Vec::new();
-    for user in urls.filter_map(|url| Some(url.split_once("://")?.1.split('/').next()?.rsplit_once('@')?.0)) {
-        // A token may stand for the user, with nothing or with a constant for its password.
-        let secret = user.split_once(':').filter(|(_, password)| !["", "x-oauth-basic"].contains(password));
-        let secret = secret
-            .map_or_else(|| user.trim_end_matches(":x-oauth-basic").trim_end_matches(':'), |(_, password)| password);
-        found.extend([secret.to_owned(), decoded(secret)]);
+/// Returns the secrets to redact, from remote URLs, configured HTTP headers and token variables.
+fn credentials<'a>(config: &GitConfig, urls: impl Iterator<Item = &'a String>) -> anyhow::Result<Vec<String>> {
+    let mut secrets = Vec::new();
+    for user in urls.filter_map(|url| user_info(url)) {
+        let secret = match user.split_once(':') {
+            Some((_, password)) if !["", "x-oauth-basic"].contains(&password) => password,
+            // Without a real password, the user name may be a token.
+            _ => user.trim_end_matches(":x-oauth-basic").trim_end_matches(':'),
+        };
+        secrets.extend([secret.to_owned(), decoded(secret)]);
     }
-    found.retain(|secret| secret != "git");
-    let headers = settings.headers()?;
-    found.extend(headers.iter().flat_map(|header| header.split_whitespace().skip(1)).map(str::to_owned));
-    found.extend(FORGE_TOKENS.iter().filter_map(|name| variable(name)));
-    Ok(found)
+    secrets.retain(|secret| secret != "git");
+    let headers = config.headers()?;
+    secrets.extend(headers.iter().flat_map(|header| header.split_whitespace().skip(1)).map(str::to_owned));
+    secrets.extend(FORGE_TOKENS.iter().filter_map(|name| env_variable(name)));
+    Ok(secrets)
 }
 
-/// Returns the addresses that git prints.
-fn urls(program: &Program, args: &[&str]) -> anyhow::Result<Vec<String>> {
-    Ok(program.local(args)?.lines().map(str::to_owned).collect())
+/// Returns the `USER:PASSWORD` part of a URL.
+fn user_info(url: &str) -> Option<&str> {
+    let (_, rest) = url.split_once("://")?;
+    let authority = rest.split('/').next()?;
+    authority.rsplit_once('@').map(|(user, _)| user)
 }
 
-/// The refusal of a remote that is several.
-fn several(name: &str, count: usize) -> Failure {
-    let fact = format!("remote `{name}` has {count} push addresses, which cannot be updated together");
-    refused(fact).hint("--remote NAME")
+fn read_urls(program: &GitProgram, args: &[&str]) -> anyhow::Result<Vec<String>> {
+    Ok(program.run_local(args)?.lines().map(str::to_owned).collect())
+}
+
+fn multiple_push_urls_error(name: &str, count: usize) -> Failure {
+    let message = format!("remote `{name}` has {count} push addresses, which cannot be updated together");
+    refused(message).hint(Hint::flag("--remote", placeholder("NAME")))
 }

@@ -1,33 +1,30 @@
-//! Signing, by the user's `git`: every format, key, agent and program of its settings works as it does there. A key never
-//! passes through here.
+//! Signs commits with `git commit-tree -S`, so that every signing setup of the user works and leeward never sees a key.
 
 use anyhow::Context as _;
 use git2::{Oid, Signature};
 
-use super::fault::fault;
+use super::config::GitConfig;
+use super::error::git_error;
 use super::open::Repository;
 use super::prepare::Prepared;
-use super::program::{LOCAL, Program};
-use super::settings::Settings;
+use super::program::{GitProgram, LOCAL_TIMEOUT};
 use crate::failure::{outside, refused};
 use crate::redact::FORGE_TOKENS;
+use crate::suggestion::Hint;
 
 /// Whether the commit is signed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signing {
-    /// As `commit.gpgsign` says.
+    /// Follow the `commit.gpgsign` setting.
     AsConfigured,
-    /// In any case.
     Always,
-    /// In no case.
     Never,
 }
 
 impl Signing {
-    /// Returns whether a commit is signed.
-    pub(super) fn is_wanted(self, settings: &Settings) -> anyhow::Result<bool> {
+    pub(super) fn is_enabled(self, config: &GitConfig) -> anyhow::Result<bool> {
         match self {
-            Self::AsConfigured => settings.is_on("commit.gpgsign"),
+            Self::AsConfigured => config.get_bool("commit.gpgsign"),
             Self::Always => Ok(true),
             Self::Never => Ok(false),
         }
@@ -35,41 +32,44 @@ impl Signing {
 }
 
 impl Repository {
-    /// Writes a signed commit object; `people` are its author and its committer.
-    pub(super) fn signed(
+    pub(super) fn write_signed_commit(
         &self,
         prepared: &Prepared<'_>,
         message: &str,
-        people: [&Signature<'_>; 2],
+        author: &Signature<'_>,
+        committer: &Signature<'_>,
     ) -> anyhow::Result<Oid> {
-        let settings = self.settings()?;
-        let names_key = |key| Ok::<_, anyhow::Error>(settings.text(key)?.is_some());
-        let is_ssh = settings.text("gpg.format")?.as_deref() == Some("ssh");
-        if is_ssh && !names_key("user.signingkey")? && !names_key("gpg.ssh.defaultkeycommand")? {
+        let config = self.config()?;
+        let is_set = |key| Ok::<_, anyhow::Error>(config.get_string(key)?.is_some());
+        let is_ssh = config.get_string("gpg.format")?.as_deref() == Some("ssh");
+        if is_ssh && !is_set("user.signingkey")? && !is_set("gpg.ssh.defaultkeycommand")? {
             let failure = refused("`user.signingkey` is not set");
-            let failure = failure.hint("git config user.signingkey ~/.ssh/id_ed25519.pub");
+
+            // A shell has to expand the `~`.
+            let failure =
+                failure.hint(Hint::RepositoryScript("git config user.signingkey ~/.ssh/id_ed25519.pub".to_owned()));
             return Err(failure).context("failed to sign the commit");
         }
         let tree = prepared.tree.top.to_string();
-        let mut command = Program::find(self, LOCAL)?.command(&["commit-tree", "-S", "-m", message, &tree]);
+        let mut command = GitProgram::find(self, LOCAL_TIMEOUT)?.command(&["commit-tree", "-S", "-m", message, &tree]);
         for parent in &prepared.parents {
             command.args(["-p", &parent.to_string()]);
         }
-        for (part, who) in ["AUTHOR", "COMMITTER"].into_iter().zip(people) {
-            command.env(format!("GIT_{part}_NAME"), &*String::from_utf8_lossy(who.name_bytes()));
-            command.env(format!("GIT_{part}_EMAIL"), &*String::from_utf8_lossy(who.email_bytes()));
-            command.env(format!("GIT_{part}_DATE"), format!("@{} +0000", who.when().seconds()));
+        for (role, signature) in [("AUTHOR", author), ("COMMITTER", committer)] {
+            command.env(format!("GIT_{role}_NAME"), &*String::from_utf8_lossy(signature.name_bytes()));
+            command.env(format!("GIT_{role}_EMAIL"), &*String::from_utf8_lossy(signature.email_bytes()));
+            command.env(format!("GIT_{role}_DATE"), format!("@{} +0000", signature.when().seconds()));
         }
-        // What signs asks no forge.
+        // The signing program has no need for forge tokens.
         for name in FORGE_TOKENS {
             command.env_remove(name);
         }
         let _call = tracing::info_span!("sign the commit");
         let output = command.output().context("failed to run `git`")?;
         if output.status.success() {
-            return Ok(Oid::from_str(String::from_utf8_lossy(&output.stdout).trim()).map_err(fault)?);
+            return Ok(Oid::from_str(String::from_utf8_lossy(&output.stdout).trim()).map_err(git_error)?);
         }
-        let said = String::from_utf8_lossy(&output.stderr).lines().collect::<Vec<_>>().join("; ");
-        Err(outside(said).hint("--no-sign")).context("failed to sign the commit")
+        let stderr = String::from_utf8_lossy(&output.stderr).lines().collect::<Vec<_>>().join("; ");
+        Err(outside(stderr).hint(Hint::switch("--no-sign"))).context("failed to sign the commit")
     }
 }

@@ -1,59 +1,59 @@
-//! A three-way merge of one path, in memory: tells what a merge of people explains by itself, and carries their changes over.
-//! Names no driver, reads no attribute, and never guesses: lines that both sides changed are a conflict.
+//! Merges one file in memory. Merge drivers and attributes are ignored, and conflicts are never resolved automatically.
 
 use anyhow::Context as _;
 use git2::{MergeFileInput, MergeFileOptions};
 
-use super::fault::fault;
+use super::error::git_error;
 use super::open::Repository;
-use super::tree::Leaf;
+use super::tree::{REGULAR_FILE, TreeItem};
 
-/// What merging a path gives.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Merged {
-    /// What the path holds.
-    Clean(Option<Leaf>),
-    /// Both sides changed the same lines.
+pub(super) enum FileMerge {
+    /// The merged entry, or `None` if the file is deleted.
+    Clean(Option<TreeItem>),
+    /// Both sides changed the same lines, or changed something that cannot be merged as text.
     Conflict,
 }
 
 impl Repository {
-    /// Returns what a path holds after a merge of (fork, one side, other side); new text is written as a blob.
-    pub(super) fn merged(
+    /// Merges two versions of `path`, where `None` means that it does not exist. New content is written as a blob.
+    pub(super) fn merge_file(
         &self,
         path: &str,
-        leaves: (Option<Leaf>, Option<Leaf>, Option<Leaf>),
-    ) -> anyhow::Result<Merged> {
-        let (fork, one, other) = leaves;
-        if one == other || other == fork {
-            return Ok(Merged::Clean(one));
+        ancestor: Option<TreeItem>,
+        ours: Option<TreeItem>,
+        theirs: Option<TreeItem>,
+    ) -> anyhow::Result<FileMerge> {
+        if ours == theirs || theirs == ancestor {
+            return Ok(FileMerge::Clean(ours));
         }
-        if one == fork {
-            return Ok(Merged::Clean(other));
+        if ours == ancestor {
+            return Ok(FileMerge::Clean(theirs));
         }
-        let (Some(fork), Some(one), Some(other)) = leaves else { return Ok(Merged::Conflict) };
-        if [fork, one, other].iter().any(|leaf| leaf.mode & 0o170_000 != 0o100_000) {
-            return Ok(Merged::Conflict);
+        let (Some(ancestor), Some(ours), Some(theirs)) = (ancestor, ours, theirs) else {
+            return Ok(FileMerge::Conflict);
+        };
+        if [ancestor, ours, theirs].iter().any(|item| item.file_type() != REGULAR_FILE) {
+            return Ok(FileMerge::Conflict);
         }
-        let mode = if one.mode == fork.mode { other.mode } else { one.mode };
-        let text = self.merged_text([fork, one, other]).map_err(fault);
+        let mode = if ours.mode == ancestor.mode { theirs.mode } else { ours.mode };
+        let text = self.merge_text(ancestor, ours, theirs).map_err(git_error);
         match text.with_context(|| format!("failed to merge `{path}`"))? {
-            Some(bytes) => Ok(Merged::Clean(Some(Leaf { id: self.blob(path, &bytes)?, mode }))),
-            None => Ok(Merged::Conflict),
+            Some(bytes) => Ok(FileMerge::Clean(Some(TreeItem { id: self.write_blob(path, &bytes)?, mode }))),
+            None => Ok(FileMerge::Conflict),
         }
     }
 
-    /// Merges the text of three blobs; `None` where it is not text, or where both sides changed the same lines.
-    fn merged_text(&self, leaves: [Leaf; 3]) -> Result<Option<Vec<u8>>, git2::Error> {
-        let [fork, one, other] = leaves.map(|leaf| self.raw.find_blob(leaf.id));
-        let fork = fork?;
-        let one = one?;
-        let other = other?;
-        if [&fork, &one, &other].iter().any(|blob| blob.is_binary()) {
+    /// Returns the merged content, or `None` for a binary file or a conflict.
+    fn merge_text(&self, ancestor: TreeItem, ours: TreeItem, theirs: TreeItem) -> Result<Option<Vec<u8>>, git2::Error> {
+        let ancestor = self.raw.find_blob(ancestor.id)?;
+        let ours = self.raw.find_blob(ours.id)?;
+        let theirs = self.raw.find_blob(theirs.id)?;
+        if [&ancestor, &ours, &theirs].iter().any(|blob| blob.is_binary()) {
             return Ok(None);
         }
         let mut inputs = [MergeFileInput::new(), MergeFileInput::new(), MergeFileInput::new()];
-        for (input, blob) in inputs.iter_mut().zip([&fork, &one, &other]) {
+        for (input, blob) in inputs.iter_mut().zip([&ancestor, &ours, &theirs]) {
             input.content(blob.content());
         }
         let result = git2::merge_file(&inputs[0], &inputs[1], &inputs[2], Some(&mut MergeFileOptions::new()))?;

@@ -1,132 +1,152 @@
-//! Taking a proposal back: leeward's own branch goes from the remote and from here. Must never take a commit along that
-//! somebody else made, not even one that is pushed at this moment.
+//! Deletes a proposal branch locally and on the remote.
+//!
+//! A branch with a user's commit is never deleted, even if that commit is pushed concurrently.
 
 use std::thread::sleep;
 
 use anyhow::Context as _;
 use git2::{BranchType, Oid};
 
-use super::branch::{incident_of, set_aside};
-use super::fault::fault;
-use super::history::is_untouched;
+use super::backoff::retry_delay;
+use super::branch::incident_from_branch;
+use super::error::git_error;
+use super::hints;
+use super::history::is_unmodified_leeward_commit;
 use super::open::Repository;
-use super::publish::{TRIES, pause};
-use super::push::{Push, Turn, words};
+use super::publish::TRIES;
+use super::push::{Attempt, Push, join_messages};
 use super::remote::Remote;
 use super::revision::Commit;
 use crate::failure::{Failure, outside, refused};
-use crate::model::shell::quoted;
+use crate::suggestion::{Hint, SuggestedCommand};
 
-/// What became of a branch that was to go.
+/// The result of deleting a proposal branch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
+// RENAME: BranchDeletion
 pub struct Withdrawn {
-    /// Where it stood here; `None` where it was not.
+    /// The former tip of the local branch, if it was deleted.
+    // RENAME: local_tip
     pub here: Option<Commit>,
-    /// Where it stood at the remote; `None` where it was not, or still is.
+    /// The former tip of the remote branch, if it was deleted.
+    // RENAME: remote_tip
     pub there: Option<Commit>,
-    /// Why the remote still has it, or may have it.
+    /// The reason why the remote may still have the branch.
     pub failure: Option<Failure>,
 }
 
 impl Repository {
-    /// Removes a branch of leeward from a remote and from here. One that the base has is left alone: it proposes nothing.
+    /// Deletes a proposal branch locally and on `remote`. A branch that is merged into `base` is kept.
     ///
     /// # Errors
-    /// Refuses, with nothing changed, a branch that is checked out, and one with a commit that somebody else made.
+    /// Refuses a branch that is checked out or has a user's commit. Nothing is changed in that case.
     pub fn withdraw(&self, branch: &str, base: &str, remote: Option<&Remote<'_>>) -> anyhow::Result<Withdrawn> {
         self.refuse_checked_out(branch)?;
         self.refuse_locked(branch)?;
-        let tip = self.tip(&format!("refs/heads/{branch}"))?;
-        let here = tip.map(|tip| self.own(branch, (tip, base), || set_aside(branch))).transpose()?.flatten();
-        let (there, failure) = remote.map(|remote| remote.remove(branch, base)).transpose()?.unwrap_or_default();
-        if let Some(here) = &here {
-            self.remove_branch(branch, here).with_context(|| format!("failed to remove branch `{branch}`"))?;
+        let local = match self.tip(&format!("refs/heads/{branch}"))? {
+            Some(tip) => self.deletable_tip(branch, tip, base, hints::rename_branch(branch))?,
+            None => None,
+        };
+        let (remote_tip, failure) = match remote {
+            Some(remote) => remote.delete_branch(branch, base)?,
+            None => (None, None),
+        };
+        if let Some(local) = &local {
+            self.delete_local_branch(branch, local).with_context(|| format!("failed to remove branch `{branch}`"))?;
         }
-        Ok(Withdrawn { here, there, failure })
+        Ok(Withdrawn { here: local, there: remote_tip, failure })
     }
 
-    /// Returns the newest commit of a branch if the base lacks something of it.
+    /// Returns the tip of a branch that can be deleted, or `None` if the branch is merged.
     ///
     /// # Errors
-    /// Refuses a commit that is not leeward's own; `keep` returns the command that keeps it under another name.
-    fn own(&self, branch: &str, (tip, base): (Oid, &str), keep: impl Fn() -> String) -> anyhow::Result<Option<Commit>> {
+    /// Refuses a branch with a user's commit, and suggests `rename_hint` to keep it.
+    fn deletable_tip(&self, branch: &str, tip: Oid, base: &str, rename_hint: Hint) -> anyhow::Result<Option<Commit>> {
         let base = self.base(Some(base))?.commit.oid()?;
-        if self.contains(base, tip)? {
+        if self.history_contains(base, tip)? {
             return Ok(None);
         }
-        for commit in self.commits(tip, &[base])? {
+        for commit in self.walk_commits(tip, &[base])? {
             let commit = commit?;
-            if is_untouched(&commit, incident_of(branch)) {
+            if is_unmodified_leeward_commit(&commit, incident_from_branch(branch)) {
                 continue;
             }
-            if self.is_shallow() && self.fork(base, tip)?.is_none() {
-                let fact = format!("this shallow clone does not have the commit where `{branch}` left the base");
-                return Err(refused(fact).hint("git fetch --unshallow").into());
+            if self.is_shallow() && self.merge_base_id(base, tip)?.is_none() {
+                let message = format!("this shallow clone does not have the commit where `{branch}` left the base");
+                return Err(refused(message).hint(hints::fetch_full_history()).into());
             }
-            let commit = Commit::of(&commit);
-            let fact = format!("somebody else made commit {} `{}` on `{branch}`", commit.short(), commit.summary);
-            return Err(refused(fact).hint(keep()).into());
+            let commit = Commit::from_raw(&commit);
+            let message = format!("somebody else made commit {} `{}` on `{branch}`", commit.short(), commit.summary);
+            return Err(refused(message).hint(rename_hint).into());
         }
-        Ok(Some(Commit::of(&self.commit_of(tip)?)))
+        Ok(Some(Commit::from_raw(&self.read_commit(tip)?)))
     }
 
-    /// Removes a branch here, with its settings, if it still stands at a commit.
-    fn remove_branch(&self, branch: &str, expected: &Commit) -> anyhow::Result<()> {
-        let mut found = self.raw.find_branch(branch, BranchType::Local).map_err(fault)?;
+    /// Deletes a local branch and its configuration if it still points to `expected`.
+    fn delete_local_branch(&self, branch: &str, expected: &Commit) -> anyhow::Result<()> {
+        let mut found = self.raw.find_branch(branch, BranchType::Local).map_err(git_error)?;
         if found.get().target() != Some(expected.oid()?) {
-            let fact = "somebody moved it in the meantime; nothing was removed here";
-            return Err(outside(fact).hint("run the command again").into());
+            let message = "somebody moved it in the meantime; nothing was removed here";
+            return Err(outside(message).hint("run the command again").into());
         }
-        // Fails if it moved since it was read.
-        Ok(found.delete().map_err(fault)?)
+        // libgit2 fails if the branch moved after it was read.
+        Ok(found.delete().map_err(git_error)?)
     }
 }
 
 impl Remote<'_> {
-    /// Removes a branch of leeward that still stands where it was checked; begins again if somebody moved it.
-    fn remove(&self, branch: &str, base: &str) -> anyhow::Result<(Option<Commit>, Option<Failure>)> {
-        for round in 0..TRIES {
-            sleep(pause(round));
-            let tip = match self.refresh(branch, Some(self.bare(base)))? {
-                Ok(seen) => seen.tip,
-                Err(trouble) => return Ok((None, self.left(&Push::of(trouble), branch, None))),
+    /// Checks and deletes the remote branch, and starts again if it moves in between.
+    /// Returns the deleted tip, or the reason why the branch may still exist.
+    fn delete_branch(&self, branch: &str, base: &str) -> anyhow::Result<(Option<Commit>, Option<Failure>)> {
+        for attempt in 0..TRIES {
+            sleep(retry_delay(attempt));
+            let tip = match self.fetch_branch(branch, Some(self.bare(base)))? {
+                Ok(fetched) => fetched.tip,
+                Err(error) => return Ok((None, self.deletion_error(&Push::from_error(error), branch, None))),
             };
-            let own = tip.map(|tip| self.repository.own(branch, (tip, base), || self.keep(branch, tip)));
-            let Some(own) = own.transpose()?.flatten() else { return Ok((None, None)) };
-            match self.push(None, branch, tip, if round + 1 < TRIES { Turn::More } else { Turn::Last })? {
+            let Some(id) = tip else { return Ok((None, None)) };
+            let Some(commit) = self.repository.deletable_tip(branch, id, base, self.rename_hint(branch, id))? else {
+                return Ok((None, None));
+            };
+            match self.push(None, branch, tip, if attempt + 1 < TRIES { Attempt::WillRetry } else { Attempt::Last })? {
                 Push::Moved { .. } => {}
                 push if push.is_there() => {
-                    self.repository.forget_published(&self.followed(&self.address, branch))?;
-                    return Ok((Some(own), None));
+                    self.repository.delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
+                    return Ok((Some(commit), None));
                 }
-                push => return Ok((None, self.left(&push, branch, tip))),
+                push => return Ok((None, self.deletion_error(&push, branch, tip))),
             }
         }
-        let fact = format!("gave up: `{branch}` on `{}` kept changing; nothing was removed", self.name);
-        Err(outside(fact).hint("run the command again").into())
+        let message = format!("gave up: `{branch}` on `{}` kept changing; nothing was removed", self.name);
+        Err(outside(message).hint("run the command again").into())
     }
 
-    /// Returns the command that keeps what somebody committed under another name, in place of leeward's branch.
-    fn keep(&self, branch: &str, tip: Oid) -> String {
-        let kept = branch.replace('/', "-");
-        let remote = quoted(&self.name);
-        format!(
-            "git push --atomic --force-with-lease={branch}:{tip} {remote} {tip}:refs/heads/kept-{kept} :refs/heads/{branch}"
-        )
+    /// Suggests an atomic push that renames the remote branch and so keeps its commits.
+    fn rename_hint(&self, branch: &str, tip: Oid) -> Hint {
+        SuggestedCommand::git("push")
+            .switch("--atomic")
+            .switch(&format!("--force-with-lease={branch}:{tip}"))
+            .operand(&self.name)
+            .operand(format!("{tip}:refs/heads/{}", hints::kept_branch_name(branch)))
+            .operand(format!(":refs/heads/{branch}"))
+            .into()
     }
 
-    /// Returns the failure of a branch that the remote still has, or may have.
-    fn left(&self, push: &Push, branch: &str, tip: Option<Oid>) -> Option<Failure> {
-        // A commit that somebody pushes before this is typed has to win.
-        let lease = tip.map(|tip| format!("--force-with-lease={branch}:{tip} ")).unwrap_or_default();
-        let (said, hint) = match push {
-            Push::Refused { said, .. } | Push::AuthFailed { said } => {
-                (said, format!("git push {lease}{} :refs/heads/{branch}", quoted(&self.name)))
+    fn deletion_error(&self, push: &Push, branch: &str, tip: Option<Oid>) -> Option<Failure> {
+        let (messages, hint) = match push {
+            Push::Refused { messages, .. } | Push::AuthFailed { messages } => {
+                let mut command = SuggestedCommand::git("push");
+                if let Some(tip) = tip {
+                    // The lease protects commits that are pushed before the user runs this command.
+                    command = command.switch(&format!("--force-with-lease={branch}:{tip}"));
+                }
+                (messages, Hint::from(command.operand(&self.name).operand(format!(":refs/heads/{branch}"))))
             }
-            Push::Unreachable { said } | Push::Unclear { said } => (said, "run the command again".to_owned()),
+            Push::Unreachable { messages } | Push::Unclear { messages } => {
+                (messages, Hint::from("run the command again"))
+            }
             Push::Pushed | Push::AlreadyThere | Push::Moved { .. } => return None,
         };
-        let fact = format!("`{branch}` may still be on `{}`: {}", self.name, words(said));
-        Some(outside(fact).hint(hint))
+        let message = format!("`{branch}` may still be on `{}`: {}", self.name, join_messages(messages));
+        Some(outside(message).hint(hint))
     }
 }

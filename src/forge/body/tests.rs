@@ -1,16 +1,14 @@
-//! Tests of the text of a pull request: what people wrote stays, what leeward said is said again only when it changes.
+//! Tests that updates of a description keep the text of users and happen only when the generated content changes.
 
 use super::*;
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 
-/// Returns the mark of the tests.
 fn marker() -> Marker {
     Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Protect)
 }
 
-/// Returns words without reviewers.
-fn words(title: &str, body: &str) -> Draft {
+fn spec(title: &str, body: &str) -> Draft {
     Draft {
         title: title.to_owned(),
         body: body.to_owned(),
@@ -24,17 +22,17 @@ fn words(title: &str, body: &str) -> Draft {
 }
 
 #[test]
-fn the_first_text_holds_the_body_between_two_marks() {
-    let text = first(&words("title", "\n## What\n\ndone\n\n"), &marker());
+fn new_description_has_the_body_between_two_markers() {
+    let text = new_description(&spec("title", "\n## What\n\ndone\n\n"), &marker());
     let (start, end) = text.split_once("\n## What\n\ndone\n\n").unwrap();
     assert_eq!(start, "<!-- leeward:minio-a-1122/protect -->");
     assert_eq!(end, "<!-- /leeward:minio-a-1122/protect title=aaf232064610 text=e2825adfd670 asked=e3b0c44298fc -->");
-    assert!(is_marked(&text, &marker()));
+    assert!(has_marker(&text, &marker()));
 }
 
 #[test]
-fn the_same_words_change_nothing_whatever_forge_and_people_did_to_them() {
-    let text = first(&words("title", "body\nmore"), &marker());
+fn unchanged_content_causes_no_edit_even_after_manual_changes() {
+    let text = new_description(&spec("title", "body\nmore"), &marker());
     for text in [
         text.clone(),
         text.replace('\n', "\r\n"),
@@ -42,72 +40,84 @@ fn the_same_words_change_nothing_whatever_forge_and_people_did_to_them() {
         format!("Read this first!\n\n{text}\n\nand this"),
         text.trim().to_owned() + "\n",
     ] {
-        assert_eq!(edit("title", &text, &words("title", "body\nmore"), &marker()), Edit::default(), "{text}");
-        assert_eq!(edit("Another title", &text, &words("title", "body\nmore"), &marker()), Edit::default(), "{text}");
+        assert_eq!(
+            plan_edit("title", &text, &spec("title", "body\nmore"), &marker()),
+            PullRequestEdit::default(),
+            "{text}"
+        );
+        assert_eq!(
+            plan_edit("Another title", &text, &spec("title", "body\nmore"), &marker()),
+            PullRequestEdit::default(),
+            "{text}"
+        );
     }
 }
 
 #[test]
-fn new_words_replace_leewards_part_alone() {
-    let text = format!("Before.\n{}\nAfter.", first(&words("title", "body"), &marker()));
-    let edit = edit("title", &text, &words("new title", "new body"), &marker());
+fn new_content_replaces_only_the_generated_section() {
+    let text = format!("Before.\n{}\nAfter.", new_description(&spec("title", "body"), &marker()));
+    let edit = plan_edit("title", &text, &spec("new title", "new body"), &marker());
     assert_eq!(edit.title.as_deref(), Some("new title"));
-    let expected = format!("Before.\n{}\nAfter.", first(&words("new title", "new body"), &marker()));
+    let expected = format!("Before.\n{}\nAfter.", new_description(&spec("new title", "new body"), &marker()));
     assert_eq!(edit.body, Some(expected));
 }
 
 #[test]
-fn a_title_that_a_person_gave_stays_for_ever() {
-    let text = first(&words("title", "body"), &marker());
-    let once = edit("theirs", &text, &words("new title", "new body"), &marker());
+fn title_changed_by_a_user_is_never_overwritten() {
+    let text = new_description(&spec("title", "body"), &marker());
+    let once = plan_edit("theirs", &text, &spec("new title", "new body"), &marker());
     assert_eq!(once.title, None);
-    let twice = edit("theirs", &once.body.unwrap(), &words("newer title", "newer body"), &marker());
+    let twice = plan_edit("theirs", &once.body.unwrap(), &spec("newer title", "newer body"), &marker());
     assert_eq!(twice.title, None);
-    assert_eq!(edit("theirs", &twice.body.unwrap(), &words("newest", "newer body"), &marker()), Edit::default());
+    assert_eq!(
+        plan_edit("theirs", &twice.body.unwrap(), &spec("newest", "newer body"), &marker()),
+        PullRequestEdit::default()
+    );
 }
 
 #[test]
-fn without_both_marks_the_text_is_a_persons() {
-    let text = first(&words("title", "body"), &marker());
-    let cut = &text[..text.find("<!-- /").unwrap()];
-    assert!(is_marked(cut, &marker()));
-    assert_eq!(edit("title", cut, &words("new", "new"), &marker()), Edit::default());
+fn description_without_both_markers_is_not_edited() {
+    let text = new_description(&spec("title", "body"), &marker());
+    let truncated = &text[..text.find("<!-- /").unwrap()];
+    assert!(has_marker(truncated, &marker()));
+    assert_eq!(plan_edit("title", truncated, &spec("new", "new"), &marker()), PullRequestEdit::default());
     let quoted = format!("> {}", text.replace('\n', "\n> "));
-    assert!(!is_marked(&quoted, &marker()));
-    assert!(!is_marked("", &marker()));
+    assert!(!has_marker(&quoted, &marker()));
+    assert!(!has_marker("", &marker()));
 }
 
 #[test]
-fn marks_of_other_stages_and_incidents_are_not_ours() {
+fn ignores_markers_of_other_stages_and_incidents() {
     let other = Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Resume);
     let longer = Marker::new(&IncidentId::parse("minio-a-1122-2").unwrap(), Stage::Protect);
-    let text = first(&words("title", "body"), &marker());
-    assert!(!is_marked(&text, &other) && !is_marked(&text, &longer));
+    let text = new_description(&spec("title", "body"), &marker());
+    assert!(!has_marker(&text, &other) && !has_marker(&text, &longer));
 }
 
 #[test]
-fn reviewers_are_asked_when_the_list_changes_and_only_then() {
-    let asking = Draft { reviewers: vec!["ann".to_owned()], ..words("title", "body") };
-    let text = first(&words("title", "body"), &marker());
-    let asked = edit("title", &text, &asking, &marker());
-    assert!(asked.asks);
-    assert_eq!(edit("title", &asked.body.unwrap(), &asking, &marker()), Edit::default());
+fn requests_reviews_only_when_the_reviewers_change() {
+    let with_reviewer = Draft { reviewers: vec!["ann".to_owned()], ..spec("title", "body") };
+    let text = new_description(&spec("title", "body"), &marker());
+    let update = plan_edit("title", &text, &with_reviewer, &marker());
+    assert!(update.reviewers_changed);
+    assert_eq!(plan_edit("title", &update.body.unwrap(), &with_reviewer, &marker()), PullRequestEdit::default());
 }
 
 proptest::proptest! {
     #[test]
-    fn whatever_is_said_is_said_once_and_nothing_around_it_is_lost(
+    fn edits_are_idempotent_and_keep_the_surrounding_text(
         titles in ("\\PC{1,30}", "\\PC{1,30}"),
         bodies in ("(\\PC|\n|\r\n){0,80}", "(\\PC|\n|\r\n){0,80}"),
         around in ("(\\PC|\n){0,40}", "(\\PC|\n){0,40}"),
     ) {
-        let text = format!("{}\n{}\n{}", around.0, first(&words(&titles.0, &bodies.0), &marker()), around.1);
-        assert_eq!(edit(&titles.0, &text, &words(&titles.0, &bodies.0), &marker()), Edit::default());
-        let new = words(&titles.1, &bodies.1);
-        let once = edit(&titles.0, &text, &new, &marker());
-        let (title, body) = (once.title.unwrap_or(titles.0), once.body.unwrap_or(text));
+        let text = format!("{}\n{}\n{}", around.0, new_description(&spec(&titles.0, &bodies.0), &marker()), around.1);
+        assert_eq!(plan_edit(&titles.0, &text, &spec(&titles.0, &bodies.0), &marker()), PullRequestEdit::default());
+        let new = spec(&titles.1, &bodies.1);
+        let once = plan_edit(&titles.0, &text, &new, &marker());
+        let title = once.title.unwrap_or(titles.0);
+let body = once.body.unwrap_or(text);
         assert_eq!(title, titles.1);
         assert!(body.starts_with(&format!("{}\n", around.0)) && body.ends_with(&format!("\n{}", around.1)), "{body}");
-        assert_eq!(edit(&title, &body, &new, &marker()), Edit::default());
+        assert_eq!(plan_edit(&title, &body, &new, &marker()), PullRequestEdit::default());
     }
 }

@@ -1,19 +1,19 @@
-//! Tests of detection: one table of addresses, one of environments.
+//! Tests forge detection from remote URLs and CI variables.
 
 use super::*;
 
-/// Returns `kind web api path` of an address.
-fn detected(url: &str, asked: Option<Kind>, environment: &Environment) -> String {
-    match Project::detect(url, asked, environment) {
-        Ok(project) => format!("{} {} {} {}", project.kind.traits().name, project.web, project.api, project.path),
+/// Returns the detected project as `KIND WEB_URL API_URL PATH`, or an error as `! MESSAGE`.
+fn detect(url: &str, requested_kind: Option<Kind>, environment: &Environment) -> String {
+    match Project::detect(url, requested_kind, environment) {
+        Ok(project) => format!("{} {} {} {}", project.kind.profile().name, project.web, project.api, project.path),
         Err(failure) => format!("! {}", failure.fact),
     }
 }
 
 #[test]
-fn tells_forge_addresses_and_project_from_a_remote() {
+fn detects_the_project_from_the_remote_url() {
     let github = "GitHub https://github.com https://api.github.com o/r";
-    let lab = "GitLab https://gitlab.com https://gitlab.com/api/v4 g/s/r";
+    let gitlab = "GitLab https://gitlab.com https://gitlab.com/api/v4 g/s/r";
     for (url, expected) in [
         ("git@github.com:o/r.git", github),
         ("git@github.com:/o/r.git", github),
@@ -32,10 +32,10 @@ fn tells_forge_addresses_and_project_from_a_remote() {
         ("git+ssh://git@github.com/o/r.git", github),
         ("git://github.com/o/r.git", github),
         ("https://www.github.com/o/r", github),
-        ("git@gitlab.com:g/s/r.git", lab),
-        ("ssh://git@altssh.gitlab.com:443/g/s/r.git", lab),
-        ("https://gitlab-ci-token:t0k@gitlab.com/g/s/r.git", lab),
-        ("https://oauth2@gitlab.com/g/s/r.git?x=1#y", lab),
+        ("git@gitlab.com:g/s/r.git", gitlab),
+        ("ssh://git@altssh.gitlab.com:443/g/s/r.git", gitlab),
+        ("https://gitlab-ci-token:t0k@gitlab.com/g/s/r.git", gitlab),
+        ("https://oauth2@gitlab.com/g/s/r.git?x=1#y", gitlab),
         ("git@codeberg.org:o/r.git", "Gitea https://codeberg.org https://codeberg.org/api/v1 o/r"),
         ("https://gitea.com/o/r.git", "Gitea https://gitea.com https://gitea.com/api/v1 o/r"),
         ("https://acme.ghe.com/o/r.git", "GitHub https://acme.ghe.com https://api.acme.ghe.com o/r"),
@@ -69,13 +69,13 @@ fn tells_forge_addresses_and_project_from_a_remote() {
         ("https://github.com/o", "! `o` on `github.com` is not a project of GitHub: it has to be OWNER/NAME"),
         ("https://github.com/o/r/s", "! `o/r/s` on `github.com` is not a project of GitHub: it has to be OWNER/NAME"),
     ] {
-        assert_eq!(detected(url, None, &Environment::default()), expected, "{url}");
+        assert_eq!(detect(url, None, &Environment::default()), expected, "{url}");
     }
 }
 
 #[test]
-fn folders_and_what_is_no_address_are_no_forge() {
-    let fact = "! the remote is a local folder or not an address, so it has no forge";
+fn rejects_local_paths_and_invalid_urls() {
+    let message = "! the remote is a local folder or not an address, so it has no forge";
     for url in [
         "",
         "/srv/git/r.git",
@@ -95,8 +95,8 @@ fn folders_and_what_is_no_address_are_no_forge() {
         "https://github.com:x/o/r",
         "ext::sh -c x",
     ] {
-        assert_eq!(detected(url, None, &Environment::default()), fact, "{url}");
-        assert_eq!(detected(url, Some(Kind::GitHub), &Environment::default()), fact, "{url}");
+        assert_eq!(detect(url, None, &Environment::default()), message, "{url}");
+        assert_eq!(detect(url, Some(Kind::GitHub), &Environment::default()), message, "{url}");
     }
 }
 
@@ -105,31 +105,31 @@ fn environment(variables: &[(&str, &str)]) -> Environment {
 }
 
 #[test]
-fn the_environment_of_a_pipeline_says_what_the_address_does_not() {
+fn ci_variables_identify_self_hosted_forges() {
     let github =
         [("GITHUB_SERVER_URL", "https://code.acme.example"), ("GITHUB_API_URL", "https://code.acme.example/api/v3")];
     let gitea =
         [("GITHUB_SERVER_URL", "https://code.acme.example"), ("GITHUB_API_URL", "https://code.acme.example/api/v1")];
-    let lab = [
+    let gitlab = [
         ("CI_SERVER_URL", "https://code.acme.example:8443/lab"),
         ("CI_API_V4_URL", "https://code.acme.example:8443/lab/api/v4"),
     ];
     let port = [("GITEA_SERVER_URL", "https://code.acme.example:3000/git/")];
-    let clear = [("GITEA_SERVER_URL", "http://code.acme.example")];
+    let plain_http = [("GITEA_SERVER_URL", "http://code.acme.example")];
     let ssh = "git@code.acme.example:o/r.git";
-    for (url, asked, variables, expected) in [
+    for (url, requested_kind, variables, expected) in [
         (ssh, None, &github[..], "GitHub https://code.acme.example https://code.acme.example/api/v3 o/r"),
         (ssh, None, &gitea[..], "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r"),
         (
             ssh,
             None,
-            &lab[..],
+            &gitlab[..],
             "GitLab https://code.acme.example:8443/lab https://code.acme.example:8443/lab/api/v4 o/r",
         ),
         (
             "https://code.acme.example:8443/lab/g/s/r.git",
             None,
-            &lab[..],
+            &gitlab[..],
             "GitLab https://code.acme.example:8443/lab https://code.acme.example:8443/lab/api/v4 g/s/r",
         ),
         (
@@ -138,12 +138,12 @@ fn the_environment_of_a_pipeline_says_what_the_address_does_not() {
             &port[..],
             "Gitea https://code.acme.example:3000/git https://code.acme.example:3000/git/api/v1 o/r",
         ),
-        (ssh, None, &clear[..], "! `http://code.acme.example` would receive the token unencrypted"),
+        (ssh, None, &plain_http[..], "! `http://code.acme.example` would receive the token unencrypted"),
         (ssh, Some(Kind::GitLab), &[][..], "GitLab https://code.acme.example https://code.acme.example/api/v4 o/r"),
         (ssh, Some(Kind::Gitea), &github[..1], "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r"),
-        // Of another host: not used.
+        // Variables for another host are ignored.
         ("git@github.com:o/r.git", None, &github[..], "GitHub https://github.com https://api.github.com o/r"),
-        ("git@gitlab.com:o/r.git", None, &lab[..], "GitLab https://gitlab.com https://gitlab.com/api/v4 o/r"),
+        ("git@gitlab.com:o/r.git", None, &gitlab[..], "GitLab https://gitlab.com https://gitlab.com/api/v4 o/r"),
         (
             "http://127.0.0.1:4711/o/r.git",
             Some(Kind::GitHub),
@@ -151,23 +151,26 @@ fn the_environment_of_a_pipeline_says_what_the_address_does_not() {
             "GitHub http://127.0.0.1:4711 http://127.0.0.1:4711/api/v3 o/r",
         ),
     ] {
-        assert_eq!(detected(url, asked, &environment(variables)), expected, "{url} {variables:?}");
+        assert_eq!(detect(url, requested_kind, &environment(variables)), expected, "{url} {variables:?}");
     }
 }
 
 #[test]
-fn the_page_to_open_a_pull_request_by_hand_is_known_for_each_forge() {
-    let of = |url: &str| {
+fn builds_the_compare_url_of_each_forge() {
+    let compare_url = |url: &str| {
         let project = Project::detect(url, None, &Environment::default()).unwrap();
         project.compare_url("release/1", "leeward/a b/pro#tect")
     };
     assert_eq!(
-        of("git@github.com:o/r.git"),
+        compare_url("git@github.com:o/r.git"),
         "https://github.com/o/r/compare/release/1...leeward/a%20b/pro%23tect?expand=1"
     );
-    assert_eq!(of("git@codeberg.org:o/r.git"), "https://codeberg.org/o/r/compare/release/1...leeward/a%20b/pro%23tect");
     assert_eq!(
-        of("git@gitlab.com:g/s/r.git"),
+        compare_url("git@codeberg.org:o/r.git"),
+        "https://codeberg.org/o/r/compare/release/1...leeward/a%20b/pro%23tect"
+    );
+    assert_eq!(
+        compare_url("git@gitlab.com:g/s/r.git"),
         "https://gitlab.com/g/s/r/-/merge_requests/new?merge_request%5Bsource_branch%5D=leeward%2Fa%20b%2Fpro%23tect\
          &merge_request%5Btarget_branch%5D=release%2F1"
     );
@@ -175,15 +178,15 @@ fn the_page_to_open_a_pull_request_by_hand_is_known_for_each_forge() {
 
 proptest::proptest! {
     #[test]
-    fn no_address_shows_its_password(
+    fn result_never_contains_the_password(
         scheme in "(https|http|ssh|git\\+ssh)",
         user in "[a-z%:@/.\\[\\]-]{0,8}",
         rest in "[a-z%:@/.\\[\\]0-9-]{0,20}",
     ) {
         let url = format!("{scheme}://{user}:c4nary-c4nary@{rest}");
-        let shown = detected(&url, Some(Kind::GitLab), &Environment::default());
-        assert!(!shown.contains("c4nary"), "{url}: {shown}");
-        let shown = detected(&format!("{user}c4nary-c4nary@{rest}"), Some(Kind::GitLab), &Environment::default());
-        assert!(!shown.contains("c4nary"), "{user} {rest}: {shown}");
+        let output = detect(&url, Some(Kind::GitLab), &Environment::default());
+        assert!(!output.contains("c4nary"), "{url}: {output}");
+        let output = detect(&format!("{user}c4nary-c4nary@{rest}"), Some(Kind::GitLab), &Environment::default());
+        assert!(!output.contains("c4nary"), "{user} {rest}: {output}");
     }
 }

@@ -1,14 +1,13 @@
-//! Tests of how long is waited.
+//! Tests the parsing of rate limit responses.
 
 use super::*;
 
-/// Returns what headers ask for.
-fn of(headers: &[(&str, &'static str)]) -> Option<Duration> {
-    wait(|name| headers.iter().find(|(known, _)| *known == name).map(|(_, value)| *value))
+fn wait_for_headers(headers: &[(&str, &'static str)]) -> Option<Duration> {
+    requested_wait(|name| headers.iter().find(|(known, _)| *known == name).map(|(_, value)| *value))
 }
 
 #[test]
-fn waits_as_long_as_the_forges_own_clock_says() {
+fn computes_the_wait_from_the_response_headers() {
     let date = ("date", "Mon, 23 Nov 2026 03:00:00 GMT");
     let seconds = |seconds| Some(Duration::from_secs(seconds));
     for (headers, wait) in [
@@ -22,18 +21,24 @@ fn waits_as_long_as_the_forges_own_clock_says() {
         (vec![("ratelimit-remaining", "0"), ("ratelimit-reset", "1795402810"), date], seconds(11)),
         (vec![("x-ratelimit-remaining", "0"), ("x-ratelimit-reset", "99999999999999999"), date], None),
     ] {
-        assert_eq!(of(&headers), wait, "{headers:?}");
+        assert_eq!(wait_for_headers(&headers), wait, "{headers:?}");
     }
 }
 
 #[test]
-fn a_limit_is_told_from_a_token_without_rights() {
+fn distinguishes_rate_limits_from_missing_permissions() {
     let none = None;
     let seven = Some(Duration::from_secs(7));
-    assert_eq!(limit(403, none, b"{\"message\":\"Resource not accessible by integration\"}"), (false, None));
-    assert_eq!(limit(403, seven, b"{}"), (true, seven));
-    assert_eq!(limit(403, none, b"You have exceeded a secondary rate limit."), (true, Some(SECONDARY)));
-    assert_eq!(limit(403, none, b"API rate limit exceeded for 1.2.3.4"), (true, None));
-    assert_eq!(limit(429, none, b""), (true, None));
-    assert_eq!(limit(503, seven, b""), (false, seven));
+    assert_eq!(
+        detect_rate_limit(403, none, b"{\"message\":\"Resource not accessible by integration\"}"),
+        (false, None)
+    );
+    assert_eq!(detect_rate_limit(403, seven, b"{}"), (true, seven));
+    assert_eq!(
+        detect_rate_limit(403, none, b"You have exceeded a secondary rate limit."),
+        (true, Some(SECONDARY_LIMIT_WAIT))
+    );
+    assert_eq!(detect_rate_limit(403, none, b"API rate limit exceeded for 1.2.3.4"), (true, None));
+    assert_eq!(detect_rate_limit(429, none, b""), (true, None));
+    assert_eq!(detect_rate_limit(503, seven, b""), (false, seven));
 }

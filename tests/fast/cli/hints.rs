@@ -158,5 +158,5 @@ fn a_git_hint_changes_to_the_directory_of_the_repo_flag() {
     repo.git(&["branch", "leeward"]);
     let repo_path = repo.repo().display().to_string();
     let run = run_with_inline_target(&repo, "propose", &["--repo", &repo_path, "--storage", "minio-a"]);
-    assert_error_ends_with(&run, &format!("\nhint: cd {repo_path} && git branch -m leeward kept-leeward\n"));
+    assert_error_ends_with(&run, &format!("\nhint: git -C {repo_path} branch -m leeward kept-leeward\n"));
 }

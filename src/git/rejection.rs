@@ -1,8 +1,13 @@
-//! Why the other side took nothing: each forge says it in words of its own. A word that nobody knows is still shown.
-//! Must never take a refusal for a race: trying again would not end it.
+//! Classifies the messages with which servers reject a push, in order to suggest a fix.
+//!
+//! A lost race is worth retrying and a rejection is not, so the two have to be told apart.
 
-/// What stands against a push.
+use super::hints;
+use crate::suggestion::{Arguments, Hint, SuggestedCommand, placeholder};
+
+/// The reason why a server rejected a push.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: PushRejection
 pub enum Bar {
     /// The branch is protected.
     Protected,
@@ -11,24 +16,36 @@ pub enum Bar {
     /// The author or the committer is not accepted.
     Author,
     /// The name of the branch is not accepted.
+    // RENAME: BranchName
     Name,
     /// This user may not push here.
+    // RENAME: Permission
     Rights,
-    /// A limit of size is reached.
+    /// A size limit or a quota is exceeded.
     Size,
-    /// The server takes nothing from a shallow clone.
+    /// The server does not accept pushes from shallow clones.
     Shallow,
-    /// A rule of the server that is not known here; its text tells.
+    /// The reason is not recognized. The user still sees the server's message.
+    // RENAME: Other
     Rule,
 }
 
-/// What the other side says when another writer was faster, or is at it.
-const RACES: [((), &str); 2] = [
-    ((), "stale info|fetch first|non-fast-forward|incorrect old value provided|cannot lock ref|failed to lock"),
-    ((), "failed to update ref|reference already exists|updated since|cannot update the ref|unable to lock"),
+/// Phrases that indicate a concurrent update of the branch.
+const RACE_PHRASES: &[&str] = &[
+    "stale info",
+    "fetch first",
+    "non-fast-forward",
+    "incorrect old value provided",
+    "cannot lock ref",
+    "failed to lock",
+    "failed to update ref",
+    "reference already exists",
+    "updated since",
+    "cannot update the ref",
+    "unable to lock",
 ];
-/// What each forge says in words of its own; the first that is found counts.
-const WORDS: [(Bar, &str); 9] = [
+/// The phrases that forges use for each reason, in the format of [`classify`].
+const REJECTION_PHRASES: [(Bar, &str); 9] = [
     (Bar::Shallow, "shallow update not allowed"),
     (Bar::Unsigned, "verified signature|must be signed|commits must have verified|unsigned commit|not signed"),
     (Bar::Author, "gh007|author's email|committer's email|author email|committer email|committer is not"),
@@ -42,40 +59,40 @@ const WORDS: [(Bar, &str); 9] = [
     (Bar::Rights, "tf401027|genericcontribute|not allowed to push|permission denied|read-only|archived"),
     (Bar::Size, "gh001|quota|size limit|file size|exceeds|exceeded|no space left"),
 ];
-/// What the other side says beside the words of a race where another name is in the way for good.
-const IN_THE_WAY: &str = "exists; cannot create";
+/// Marks a permanent conflict between branch names, which Git reports together with a phrase for a race.
+const NAME_CONFLICT: &str = "exists; cannot create";
 
-/// Returns whether the reason of a status line says that the branch moved, or is being moved, and no remark that it never
-/// can.
-pub(super) fn is_race(reason: &str, said: &[String]) -> bool {
+/// Returns whether a push was rejected only because of a concurrent update.
+pub(super) fn is_race(reason: &str, messages: &[String]) -> bool {
     let reason = reason.to_lowercase();
-    let is_in_the_way = said.iter().any(|line| line.contains(IN_THE_WAY));
-    !is_in_the_way && !reason.contains(IN_THE_WAY) && meaning(&reason, &RACES).is_some()
+    let has_name_conflict = messages.iter().any(|line| line.contains(NAME_CONFLICT));
+    !has_name_conflict && !reason.contains(NAME_CONFLICT) && RACE_PHRASES.iter().any(|phrase| reason.contains(phrase))
 }
 
-/// Returns what a text means, by the first row one of whose words is in it.
-pub(super) fn meaning<T: Copy>(text: &str, rows: &[(T, &str)]) -> Option<T> {
-    let is_said = |words: &str| words.split('|').any(|word| text.contains(word));
-    rows.iter().find(|(_, words)| is_said(words)).map(|(meaning, _)| *meaning)
+/// Returns the category of the first row with a phrase that occurs in `text`. Phrases are separated by `|`.
+pub(super) fn classify<T: Copy>(text: &str, rows: &[(T, &str)]) -> Option<T> {
+    let occurs = |phrases: &str| phrases.split('|').any(|phrase| text.contains(phrase));
+    rows.iter().find(|(_, phrases)| occurs(phrases)).map(|(category, _)| *category)
 }
 
 impl Bar {
-    /// Returns what stands against a push by what was said.
-    pub(super) fn of(reason: &str, said: &[String]) -> Self {
-        let text = format!("{reason}\n{}", said.join("\n")).to_lowercase();
-        meaning(&text, &WORDS).unwrap_or(Self::Rule)
+    pub(super) fn from_messages(reason: &str, messages: &[String]) -> Self {
+        let text = format!("{reason}\n{}", messages.join("\n")).to_lowercase();
+        classify(&text, &REJECTION_PHRASES).unwrap_or(Self::Rule)
     }
 
-    /// Returns the flag or the command that leads round it; `None` where only the server's side can mend it.
-    pub(super) fn way_out(self, branch: &str) -> Option<&'static str> {
-        let is_ours = branch.starts_with("leeward/");
+    /// Returns a flag or a command that avoids the rejection, or `None` if it has to be fixed on the server.
+    pub(super) fn hint(self, branch: &str) -> Option<Hint> {
         match self {
-            Self::Protected if is_ours => Some("--push-to BRANCH"),
-            Self::Protected => Some("--push --pr"),
-            Self::Name => Some("--push-to BRANCH"),
-            Self::Unsigned => Some("--sign"),
-            Self::Author => Some("git config user.email ADDRESS"),
-            Self::Shallow => Some("git fetch --unshallow"),
+            Self::Protected if !branch.starts_with("leeward/") => {
+                Some(Arguments::new().switch("--push").switch("--pr").into())
+            }
+            Self::Protected | Self::Name => Some(hints::choose_target_branch()),
+            Self::Unsigned => Some(Hint::switch("--sign")),
+            Self::Author => {
+                Some(SuggestedCommand::git("config").operand("user.email").operand(placeholder("ADDRESS")).into())
+            }
+            Self::Shallow => Some(hints::fetch_full_history()),
             Self::Rights | Self::Size | Self::Rule => None,
         }
     }
@@ -86,8 +103,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn knows_the_words_of_each_forge() {
-        for (said, want) in [
+    fn classifies_the_rejections_of_each_forge() {
+        for (message, expected) in [
             ("error: GH006: Protected branch update failed for refs/heads/main.", Bar::Protected),
             (
                 "error: GH013: Repository rule violations found\nChanges must be made through a pull request.",
@@ -109,19 +126,19 @@ mod tests {
             ("remote: Gitea: quota exceeded", Bar::Size),
             ("the moon is in the wrong house", Bar::Rule),
         ] {
-            assert_eq!(Bar::of("pre-receive hook declined", &[said.to_owned()]), want, "{said}");
+            assert_eq!(Bar::from_messages("pre-receive hook declined", &[message.to_owned()]), expected, "{message}");
         }
-        assert_eq!(Bar::of("shallow update not allowed", &[]), Bar::Shallow);
+        assert_eq!(Bar::from_messages("shallow update not allowed", &[]), Bar::Shallow);
     }
 
     #[test]
-    fn tells_a_race_from_a_refusal() {
+    fn distinguishes_races_from_rejections() {
         for race in
             ["stale info", "fetch first", "incorrect old value provided", "Cannot lock ref 'refs/heads/x': is at 1"]
         {
             assert!(is_race(race, &[]), "{race}");
-            let said = ["error: 'refs/heads/x' exists; cannot create 'refs/heads/x/y'".to_owned()];
-            assert!(!is_race(race, &said), "{race}");
+            let messages = ["error: 'refs/heads/x' exists; cannot create 'refs/heads/x/y'".to_owned()];
+            assert!(!is_race(race, &messages), "{race}");
         }
         for refusal in ["pre-receive hook declined", "protected branch hook declined", "shallow update not allowed"] {
             assert!(!is_race(refusal, &[]), "{refusal}");

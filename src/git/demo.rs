@@ -1,5 +1,4 @@
-//! A new repository with files, for the demo: made in a folder of its own, with one commit and its work tree.
-//! Must never be used on a folder that holds anything.
+//! Creates and updates the repository of `leeward demo`. This is the only Git code that writes to a work tree.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,20 +9,22 @@ use git2::{RepositoryInitOptions, Signature, Time};
 use super::open::Repository;
 
 impl Repository {
-    /// Makes a repository with files on branch `main`, committed by `who` (name, address) at `now`.
+    /// Creates a repository with one commit of `files` on `main`. `dir` must be empty; `author` is a name and an email.
     pub fn create(
         dir: &Path,
         files: &BTreeMap<&str, &str>,
-        who: (&str, &str),
+        author: (&str, &str),
         now: jiff::Timestamp,
     ) -> anyhow::Result<()> {
+        let (name, email) = author;
         let context = || format!("failed to create a repository in `{}`", dir.display());
-        let made = git2::Repository::init_opts(dir, RepositoryInitOptions::new().initial_head("main"))
+        let repository = git2::Repository::init_opts(dir, RepositoryInitOptions::new().initial_head("main"))
             .with_context(context)?;
-        let mut config = made.config().with_context(context)?;
-        config.set_str("user.name", who.0).and_then(|()| config.set_str("user.email", who.1)).with_context(context)?;
+        let mut config = repository.config().with_context(context)?;
+        config.set_str("user.name", name).with_context(context)?;
+        config.set_str("user.email", email).with_context(context)?;
         config.set_bool("commit.gpgsign", false).with_context(context)?;
-        let mut index = made.index().with_context(context)?;
+        let mut index = repository.index().with_context(context)?;
         for (path, text) in files {
             let file = dir.join(path);
             std::fs::create_dir_all(file.parent().unwrap_or(dir)).with_context(context)?;
@@ -31,13 +32,15 @@ impl Repository {
             index.add_path(Path::new(path)).with_context(context)?;
         }
         let tree = index.write().and_then(|()| index.write_tree()).with_context(context)?;
-        let tree = made.find_tree(tree).with_context(context)?;
-        let who = Signature::new(who.0, who.1, &Time::new(now.as_second(), 0)).with_context(context)?;
-        made.commit(Some("HEAD"), &who, &who, "The GitOps repository of two clusters\n", &tree, &[])
+        let tree = repository.find_tree(tree).with_context(context)?;
+        let author = Signature::new(name, email, &Time::new(now.as_second(), 0)).with_context(context)?;
+        repository
+            .commit(Some("HEAD"), &author, &author, "The GitOps repository of two clusters\n", &tree, &[])
             .with_context(context)?;
         Ok(())
     }
-    /// Moves the checked-out branch and its files to another branch that goes on from it.
+
+    /// Fast-forwards the checked-out branch and the work tree to `branch`, which must descend from it.
     pub fn fast_forward(&self, branch: &str) -> anyhow::Result<()> {
         let context = || format!("failed to merge `{branch}`");
         let tip =

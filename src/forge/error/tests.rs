@@ -1,46 +1,46 @@
-//! Tests of how answers become faults.
+//! Tests the conversion of failed responses into errors.
 
 use super::*;
 
-/// Returns the fault of an answer.
-fn fault(code: u16, media: &str, body: &str) -> (Reason, String) {
-    let answer = Answer {
+/// Returns the error kind and the message for a response.
+fn parse_error(code: u16, media_type: &str, body: &str) -> (ApiErrorKind, String) {
+    let response = ApiResponse {
         code,
-        media: media.to_owned(),
+        media_type: media_type.to_owned(),
         wait: None,
-        is_limited: code == 429,
-        was_known: false,
+        is_rate_limited: code == 429,
+        token_worked_before: false,
         has_next_page: false,
         total: 0,
         body: body.into(),
     };
     let redactor = Redactor::new(["c4nary-c4nary"]);
-    let fault = value(&answer, "`GET /x` on `h`", &redactor).unwrap_err();
-    (fault.reason, fault.failure.fact)
+    let error = parse_response(&response, "`GET /x` on `h`", &redactor).unwrap_err();
+    (error.kind, error.failure.fact)
 }
 
 #[test]
-fn every_status_is_a_reason_of_its_own() {
-    for (code, reason) in [
-        (400, Reason::Rejected),
-        (401, Reason::Unauthorized),
-        (403, Reason::Forbidden),
-        (404, Reason::Missing),
-        (409, Reason::Conflict),
-        (412, Reason::Rejected),
-        (422, Reason::Rejected),
-        (429, Reason::Limited),
-        (500, Reason::Server),
-        (503, Reason::Server),
-        (302, Reason::Garbled),
-        (200, Reason::Garbled),
+fn classifies_status_codes() {
+    for (code, kind) in [
+        (400, ApiErrorKind::Rejected),
+        (401, ApiErrorKind::Unauthorized),
+        (403, ApiErrorKind::Forbidden),
+        (404, ApiErrorKind::NotFound),
+        (409, ApiErrorKind::Conflict),
+        (412, ApiErrorKind::Rejected),
+        (422, ApiErrorKind::Rejected),
+        (429, ApiErrorKind::RateLimited),
+        (500, ApiErrorKind::Server),
+        (503, ApiErrorKind::Server),
+        (302, ApiErrorKind::InvalidResponse),
+        (200, ApiErrorKind::InvalidResponse),
     ] {
-        assert_eq!(fault(code, "text/plain", "x").0, reason, "{code}");
+        assert_eq!(parse_error(code, "text/plain", "x").0, kind, "{code}");
     }
 }
 
 #[test]
-fn what_each_forge_says_is_one_line_without_token_and_controls() {
+fn error_message_is_one_line_without_tokens_or_control_characters() {
     let json = "application/json";
     for (body, expected) in [
         (
@@ -67,11 +67,11 @@ fn what_each_forge_says_is_one_line_without_token_and_controls() {
         ("{}", ""),
     ] {
         let line = if expected.is_empty() { String::new() } else { format!(": {expected}") };
-        assert_eq!(fault(422, json, body).1, format!("`GET /x` on `h` returned 422{line}"));
+        assert_eq!(parse_error(422, json, body).1, format!("`GET /x` on `h` returned 422{line}"));
     }
     assert_eq!(
-        fault(502, "text/html", "<html><title>Bad c4nary-c4nary</title>").1,
+        parse_error(502, "text/html", "<html><title>Bad c4nary-c4nary</title>").1,
         "`GET /x` on `h` returned 502: Bad ***"
     );
-    assert_eq!(fault(200, "text/html", "<html>").1, "`GET /x` on `h` returned a non-JSON response (`text/html`)");
+    assert_eq!(parse_error(200, "text/html", "<html>").1, "`GET /x` on `h` returned a non-JSON response (`text/html`)");
 }

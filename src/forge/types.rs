@@ -1,11 +1,10 @@
-//! The words of this room: what is proposed, what a pull request is, how leeward knows its own again.
-//! Nothing here is of one forge, and nothing is sent.
+//! Types for pull requests and comments that are the same for all forges.
 
 use crate::failure::Failure;
 use crate::model::incident::Stage;
 use crate::model::name::IncidentId;
 
-/// The hidden mark of a pull request's text, `INCIDENT/STAGE`.
+/// `INCIDENT/STAGE`, hidden in a description so that later runs can recognize the pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Marker(pub(super) String);
 
@@ -15,28 +14,30 @@ impl Marker {
     }
 }
 
-/// What a pull request should say.
+/// The desired content of a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: PullRequestSpec
 pub struct Draft {
-    /// One line.
     pub title: String,
-    /// Markdown, without a mark.
+    /// Markdown, without the hidden markers.
     pub body: String,
-    /// The branch, of the same project.
+    /// The source branch, which is in the same project.
     pub head: String,
     pub base: String,
-    /// Labels that it has at least.
+    /// Labels to add. Existing ones are kept.
     pub labels: Vec<String>,
-    /// Users who review at least; on GitHub `ORG/TEAM` is a team.
+    /// Reviewers to add. On GitHub, `ORG/TEAM` names a team.
     pub reviewers: Vec<String>,
-    /// Whether it is opened as a draft; later a person decides.
+    /// Whether to open it as a draft. Updates do not change the draft state.
     pub is_draft: bool,
-    /// Whether this run moved the branch. Of several runs at once only one does, and that one opens the pull request at
-    /// once; the others give it a few seconds. Gitea opens several if it is asked at once.
+    /// Whether this run moved the branch. Among concurrent runs, that one opens the pull request and the others
+    /// wait a few seconds, because simultaneous requests make Gitea open duplicates.
+    // RENAME: moved_branch
     pub is_moved: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: PullRequestState
 pub enum State {
     Open,
     /// Open as a draft.
@@ -44,7 +45,7 @@ pub enum State {
     /// Closed without a merge.
     Closed,
     Merged {
-        /// The commit that the merge left on the base, if the forge tells.
+        /// The resulting commit on the base branch, if the forge reports it.
         commit: Option<String>,
     },
 }
@@ -56,23 +57,23 @@ impl State {
     }
 }
 
-/// A pull request as the forge has it.
+/// An existing pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PullRequest {
     pub number: u64,
-    /// The page for people.
+    /// The URL of its web page.
     pub url: String,
-    /// Without a word for drafts before it.
+    /// The title without a draft prefix.
     pub title: String,
     pub body: String,
     pub state: State,
     pub head: String,
     pub base: String,
     pub labels: Vec<String>,
-    /// Users asked to review; teams as `ORG/TEAM`.
+    /// The requested reviewers. Teams are written as `ORG/TEAM`.
     pub reviewers: Vec<String>,
     pub author: Author,
-    /// Whether it has the mark, and the token's own user wrote it as far as the forge tells. Others are never written to.
+    /// Whether it has the marker and its author could be the token's user. Only then does leeward edit it.
     pub is_ours: bool,
 }
 
@@ -82,23 +83,25 @@ pub struct Author {
     pub is_bot: bool,
 }
 
-/// What is done about a pull request that is over; by default nothing.
+/// What to do if the pull request is already closed or merged. The default is to do nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+// RENAME: ReopenPolicy
 pub struct Past {
-    /// Whether one that a person closed is opened again.
+    /// Reopen a closed pull request.
     pub reopen: bool,
-    /// Whether another one is opened after a merged one: its change is no longer in the base.
+    /// Open a new pull request after a merged one, because its change is no longer in the base.
     pub open_another: bool,
 }
 
 impl Past {
-    pub(super) fn goes_on(self, state: &State) -> bool {
+    pub(super) fn allows_proposal(self, state: &State) -> bool {
         if *state == State::Closed { self.reopen } else { self.open_another }
     }
 }
 
-/// What was done to a pull request.
+/// The action that leeward took on a pull request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+// RENAME: PullRequestAction
 pub enum Did {
     Created,
     Updated,
@@ -109,16 +112,19 @@ pub enum Did {
 
 leeward_core::words!(Did: Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none");
 
-/// A pull request after a run.
+/// The result of opening, updating or closing a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: PullRequestOutcome
 pub struct Kept {
     pub pull: PullRequest,
+    // RENAME: action
     pub did: Did,
-    /// What could not be done although the pull request is there: a label, a reviewer.
+    /// Failures to add labels or reviewers. The pull request exists regardless.
+    // RENAME: warnings
     pub remarks: Vec<Failure>,
 }
 
-/// A comment as the forge has it.
+/// An existing comment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Comment {
     pub(super) id: u64,
@@ -126,17 +132,19 @@ pub(super) struct Comment {
     pub(super) author: Author,
 }
 
-/// How many comments of one kind were written.
+/// The number of comments that a run changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+// RENAME: CommentCounts
 pub struct Commented {
     pub created: usize,
     pub updated: usize,
-    /// Parts no longer needed, and doubles.
+    /// Surplus parts and duplicates.
     pub removed: usize,
 }
 
 impl Commented {
-    /// Returns the word for the next steps of a pipeline.
+    /// Summarizes the counts as the value of a CI step output.
+    // RENAME: as_str
     pub fn word(self) -> &'static str {
         match self {
             Self { created: 0, updated: 0, removed: 0 } => "none",

@@ -1,0 +1,195 @@
+//! Converts failed API responses into classified errors with hints. Response text is redacted before it is quoted.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::detect::Project;
+use super::http::ApiResponse;
+use super::kind::Kind;
+use crate::failure::{Failure, outside};
+use crate::redact::Redactor;
+use crate::suggestion::{Hint, SuggestedCommand, placeholder};
+
+const MAX_MESSAGE_CHARS: usize = 400;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum ApiErrorKind {
+    Unauthorized,
+    Forbidden,
+    NotFound,
+    Conflict,
+    /// Any other client error, such as 400, 412 or 422.
+    Rejected,
+    RateLimited,
+    Server,
+    Unreachable,
+    TimedOut,
+    /// The response is not what the API specifies, for example a login page or a redirect.
+    InvalidResponse,
+}
+
+/// Whether a request that got no response may be retried.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Retry {
+    /// The request was not sent, and the cause may be temporary.
+    Always,
+    /// The request may have arrived.
+    IfIdempotent,
+    /// A retry would fail in the same way.
+    Never,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct ApiError {
+    pub(super) kind: ApiErrorKind,
+    pub(super) failure: Failure,
+    pub(super) retry: Retry,
+}
+
+impl ApiError {
+    pub(super) fn new(kind: ApiErrorKind, message: impl Into<String>) -> Self {
+        Self { kind, failure: outside(message), retry: Retry::Never }
+    }
+
+    /// Returns whether the forge may have carried out the request despite the error.
+    pub(super) fn is_uncertain(&self) -> bool {
+        matches!(
+            self.kind,
+            ApiErrorKind::Server | ApiErrorKind::Unreachable | ApiErrorKind::TimedOut | ApiErrorKind::InvalidResponse
+        )
+    }
+
+    pub(super) fn hint(mut self, hint: impl Into<Hint>) -> Self {
+        self.failure.hint = Some(hint.into());
+        self
+    }
+}
+
+impl From<Failure> for ApiError {
+    fn from(failure: Failure) -> Self {
+        Self { kind: ApiErrorKind::Rejected, failure, retry: Retry::Never }
+    }
+}
+
+/// Returns the JSON body of a successful response, and otherwise an error that names `request`.
+pub(super) fn parse_response(response: &ApiResponse, request: &str, redactor: &Redactor) -> Result<Value, ApiError> {
+    let is_json = response.media_type.ends_with("json");
+    let value: Option<Value> = is_json.then(|| serde_json::from_slice(&response.body).ok()).flatten();
+    let code = response.code;
+    match (code, value) {
+        (204 | 205, _) => Ok(Value::Null),
+        (200..=299, Some(value)) => Ok(value),
+        (200..=299, None) if response.body.is_empty() => Ok(Value::Null),
+        (200..=299, None) => {
+            let media_type =
+                if response.media_type.is_empty() { String::new() } else { format!(" (`{}`)", response.media_type) };
+            Err(ApiError::new(
+                ApiErrorKind::InvalidResponse,
+                format!("{request} returned a non-JSON response{media_type}"),
+            ))
+        }
+        (300..=399, _) => {
+            let message = format!("{request} was redirected ({code}); refusing to send the token to another address");
+            Err(ApiError::new(ApiErrorKind::InvalidResponse, message).hint(
+                SuggestedCommand::git("remote")
+                    .operand("set-url")
+                    .operand(placeholder("REMOTE"))
+                    .operand(placeholder("URL")),
+            ))
+        }
+        (_, value) => {
+            let detail = value.as_ref().map_or_else(|| text_message(response), json_message);
+            let detail = redactor.message(&detail, MAX_MESSAGE_CHARS);
+            let detail = if detail.is_empty() { detail } else { format!(": {detail}") };
+            let error = ApiError::new(classify_status(response), format!("{request} returned {code}{detail}"));
+            Err(if response.is_rate_limited { error.hint(retry_later_advice(response.wait)) } else { error })
+        }
+    }
+}
+
+fn classify_status(response: &ApiResponse) -> ApiErrorKind {
+    match response.code {
+        _ if response.is_rate_limited => ApiErrorKind::RateLimited,
+        401 => ApiErrorKind::Unauthorized,
+        403 => ApiErrorKind::Forbidden,
+        404 | 410 => ApiErrorKind::NotFound,
+        409 => ApiErrorKind::Conflict,
+        500.. => ApiErrorKind::Server,
+        _ => ApiErrorKind::Rejected,
+    }
+}
+
+fn retry_later_advice(wait: Option<Duration>) -> String {
+    let when = wait.map_or_else(|| "later".to_owned(), |wait| format!("in {} s", wait.as_secs()));
+    format!("run the command again {when}")
+}
+
+/// Returns the message of a body that is not JSON: the title of an HTML page, or else the whole text.
+fn text_message(response: &ApiResponse) -> String {
+    let text = String::from_utf8_lossy(&response.body);
+    if response.media_type != "text/html" {
+        return text.into_owned();
+    }
+    let title = text.split_once("<title>").and_then(|(_, rest)| rest.split_once("</title>")).map(|(title, _)| title);
+    title.unwrap_or("a web page").to_owned()
+}
+
+/// Joins the messages in a JSON error body, whose layout differs between forges.
+fn json_message(value: &Value) -> String {
+    let mut parts = Vec::new();
+    for field in ["message", "error", "error_description", "errors"] {
+        collect_messages(&value[field], &mut parts);
+    }
+    if parts.is_empty() {
+        collect_messages(value, &mut parts);
+    }
+    parts.dedup();
+    parts.join("; ")
+}
+
+fn collect_messages(value: &Value, parts: &mut Vec<String>) {
+    match value {
+        Value::String(text) if !text.trim().is_empty() => parts.push(text.trim().to_owned()),
+        Value::Array(items) => items.iter().for_each(|item| collect_messages(item, parts)),
+        Value::Object(fields) => match (fields.get("message"), fields.get("field"), fields.get("code")) {
+            (Some(message), ..) => collect_messages(message, parts),
+            (None, Some(Value::String(field)), Some(Value::String(code))) => parts.push(format!("`{field}` is {code}")),
+            _ => {
+                for (name, item) in fields.iter().filter(|(name, _)| !name.contains("url")) {
+                    let mut nested = Vec::new();
+                    collect_messages(item, &mut nested);
+                    parts.extend(nested.into_iter().map(|text| format!("{name} {text}")));
+                }
+            }
+        },
+        _ => {}
+    }
+}
+
+/// Suggests a fix for an error. `variable` is the environment variable that supplied the token.
+pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) -> Option<Hint> {
+    let path = &project.path;
+    let web = &project.web;
+    let github_reports = |text| project.kind == Kind::GitHub && error.failure.fact.contains(text);
+    let advice = match error.kind {
+        ApiErrorKind::Unauthorized => project.export_token_command(variable),
+        ApiErrorKind::Forbidden if github_reports("not permitted to create") => {
+            format!("{web}/{path}/settings/actions: allow GitHub Actions to create and approve pull requests")
+        }
+        ApiErrorKind::Forbidden if github_reports("SAML") => {
+            format!("{web}/settings/tokens: authorise the token of `{variable}` for the organisation")
+        }
+        ApiErrorKind::Forbidden | ApiErrorKind::NotFound => {
+            format!("give the token of `{variable}` on `{path}`: {}", project.kind.profile().permissions)
+        }
+        ApiErrorKind::TimedOut => return Some(Hint::flag("--timeout", 120)),
+        ApiErrorKind::Unreachable | ApiErrorKind::Server => format!("curl -sSI {}", project.api),
+        ApiErrorKind::InvalidResponse => format!("curl -sS {}", project.api),
+        ApiErrorKind::Conflict | ApiErrorKind::Rejected | ApiErrorKind::RateLimited => return None,
+    };
+    Some(advice.into())
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,207 @@
+//! Opens or updates the pull request for one stage of an incident.
+//!
+//! Repeated and concurrent runs end up with a single pull request. One that another user opened is never edited.
+
+use anyhow::Context as _;
+
+use super::Forge;
+use super::body;
+use super::error::{ApiError, ApiErrorKind};
+use super::find::missing_names;
+use super::types::{Did, Draft, Kept, Marker, Past, PullRequest, State};
+use crate::failure::{Failure, refused};
+use crate::suggestion::{Hint, placeholder};
+
+/// A title length that every forge accepts, even with a draft prefix added.
+const MAX_TITLE_CHARS: usize = 240;
+/// The number of attempts to open a pull request when responses get lost.
+const MAX_CREATE_ATTEMPTS: u32 = 3;
+
+impl Forge {
+    /// Opens the pull request, or updates the existing one. Failing to add a label or a reviewer is only a warning.
+    // RENAME: open_or_update
+    pub fn keep(&self, spec: &Draft, marker: &Marker, policy: Past) -> anyhow::Result<Kept> {
+        let result = self.try_open_or_update(spec, marker, policy).map_err(|error| self.to_failure(error));
+        result.with_context(|| format!("failed to open or update the pull request of `{}`", spec.head))
+    }
+
+    fn try_open_or_update(&self, spec: &Draft, marker: &Marker, policy: Past) -> Result<Kept, ApiError> {
+        let api = self.api();
+        let spec = &Draft { title: normalize_title(&spec.title), body: api.sanitize(&spec.body), ..spec.clone() };
+        self.check_length(&body::new_description(spec, marker), &spec.head)?;
+        match self.find_current(&spec.head, &spec.base, marker)? {
+            Some(pull) if pull.state.is_open() => {
+                check_same_base(&pull, &spec.base)?;
+                let pull = self.wait_for_labels(pull, spec, marker)?;
+                self.update(pull, spec, marker, Did::Nothing)
+            }
+            Some(pull) if !policy.allows_proposal(&pull.state) => {
+                Ok(Kept { pull, did: Did::Nothing, remarks: Vec::new() })
+            }
+            Some(pull) if pull.state == State::Closed && pull.is_ours => self.reopen(pull, spec, marker),
+            // An earlier run opened the finished pull request, so there is no concurrent run to wait for.
+            Some(_) => self.open(spec, marker),
+            None => match self.wait_for_other_run(spec, marker)? {
+                Some(pull) => self.update(pull, spec, marker, Did::Nothing),
+                None => self.open(spec, marker),
+            },
+        }
+    }
+
+    /// Reopens a pull request, or opens a new one if the forge rejects that.
+    ///
+    /// GitHub cannot reopen a pull request whose branch was recreated, as it is after `withdraw`.
+    fn reopen(&self, pull: PullRequest, spec: &Draft, marker: &Marker) -> Result<Kept, ApiError> {
+        match self.api().set_open(&self.client, pull.number, true) {
+            Ok(()) => self.update(PullRequest { state: State::Open, ..pull }, spec, marker, Did::Reopened),
+            Err(error) if matches!(error.kind, ApiErrorKind::Rejected | ApiErrorKind::Conflict) => {
+                self.open(spec, marker)
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Opens a pull request, or adopts the one that a concurrent run opened first.
+    fn open(&self, spec: &Draft, marker: &Marker) -> Result<Kept, ApiError> {
+        let title = self.format_title(&spec.title, spec.is_draft);
+        let rendered = Draft { title, body: body::new_description(spec, marker), ..spec.clone() };
+        let mut attempts = 0;
+        let mut pull = loop {
+            let error = match self.api().create(&self.client, &rendered) {
+                Ok(pull) => break self.close_if_duplicate(pull, spec, marker)?,
+                Err(error) => error,
+            };
+
+            // After a conflict or a lost response, check whether a pull request exists now.
+            let already_exists = error.kind == ApiErrorKind::Conflict;
+            if !already_exists && !error.is_uncertain() {
+                return Err(error);
+            }
+            attempts += 1;
+            match self
+                .find_current(&spec.head, &spec.base, marker)
+                .map(|found| found.filter(|pull| pull.state.is_open()))
+            {
+                Ok(Some(pull)) if already_exists => return self.update(pull, spec, marker, Did::Nothing),
+                Ok(Some(pull)) => break pull,
+                // The request had no effect, so a retry cannot create a duplicate.
+                Ok(None) if !already_exists && attempts < MAX_CREATE_ATTEMPTS => {}
+                _ => return Err(error),
+            }
+        };
+        let warnings =
+            self.add_labels(&mut pull, spec).into_iter().chain(self.request_reviewers(&mut pull, spec)).collect();
+        Ok(Kept { pull, did: Did::Created, remarks: warnings })
+    }
+
+    /// Closes `created` if leeward has an older open pull request for the same branches. Returns the one that stays.
+    fn close_if_duplicate(&self, created: PullRequest, spec: &Draft, marker: &Marker) -> Result<PullRequest, ApiError> {
+        let pulls = self.list_pulls(&spec.head, &spec.base, marker)?.into_iter();
+        let oldest = pulls.filter(|pull| pull.is_ours && pull.state.is_open()).min_by_key(|pull| pull.number);
+        match oldest {
+            Some(oldest) if oldest.number < created.number && oldest.base == created.base => {
+                self.api().set_open(&self.client, created.number, false)?;
+                Ok(oldest)
+            }
+            _ => Ok(PullRequest { is_ours: true, ..created }),
+        }
+    }
+
+    /// Brings an open pull request up to date.
+    fn update(&self, mut pull: PullRequest, spec: &Draft, marker: &Marker, action: Did) -> Result<Kept, ApiError> {
+        let mut warnings = Vec::new();
+        if !pull.is_ours {
+            return Ok(Kept { pull, did: action, remarks: warnings });
+        }
+        let edit = body::plan_edit(&pull.title, &pull.body, spec, marker);
+        let mut is_changed = edit.title.is_some() || edit.body.is_some();
+        if is_changed {
+            self.check_length(edit.body.as_deref().unwrap_or_default(), &pull.url)?;
+            let title = edit.title.as_ref().map(|title| self.format_title(title, pull.state == State::Draft));
+            self.api().edit(&self.client, pull.number, title, edit.body.as_deref())?;
+        }
+        if !missing_names(&spec.labels, &pull.labels).is_empty() {
+            warnings.extend(self.add_labels(&mut pull, spec));
+            is_changed |= warnings.is_empty();
+        }
+        if edit.reviewers_changed {
+            warnings.extend(self.request_reviewers(&mut pull, spec));
+        }
+        pull.title = edit.title.unwrap_or(pull.title);
+        pull.body = edit.body.unwrap_or(pull.body);
+        let action = if action == Did::Nothing && is_changed { Did::Updated } else { action };
+        Ok(Kept { pull, did: action, remarks: warnings })
+    }
+
+    /// Adds the missing labels. Returns a warning if that fails.
+    fn add_labels(&self, pull: &mut PullRequest, spec: &Draft) -> Option<Failure> {
+        let labels = missing_names(&spec.labels, &pull.labels);
+        if labels.is_empty() {
+            return None;
+        }
+        if let Err(error) = self.api().add_labels(&self.client, pull.number, &labels) {
+            return Some(self.to_failure(error));
+        }
+        pull.labels.extend(labels);
+        None
+    }
+
+    /// Requests the missing reviewers, except for the author. Returns a warning if that fails.
+    fn request_reviewers(&self, pull: &mut PullRequest, spec: &Draft) -> Option<Failure> {
+        let mut reviewers = missing_names(&spec.reviewers, &pull.reviewers);
+        reviewers.retain(|name| !pull.author.name.eq_ignore_ascii_case(name));
+        if reviewers.is_empty() {
+            return None;
+        }
+        if let Err(mut error) = self.api().request_reviewers(&self.client, pull, &reviewers) {
+            // Here, 404 means an unknown reviewer, so the hint about token permissions would mislead.
+            if error.kind == ApiErrorKind::NotFound {
+                error.kind = ApiErrorKind::Rejected;
+            }
+            return Some(self.to_failure(error));
+        }
+        pull.reviewers.extend(reviewers);
+        None
+    }
+
+    /// Adds the draft prefix to the title of a draft, on forges that use one.
+    fn format_title(&self, title: &str, is_draft: bool) -> String {
+        match self.project.kind.profile().draft_prefixes.first() {
+            Some(prefix) if is_draft => format!("{prefix}{title}"),
+            _ => title.to_owned(),
+        }
+    }
+
+    /// Refuses a description that exceeds the forge's limit. `subject` names the pull request in the error.
+    fn check_length(&self, text: &str, subject: &str) -> Result<(), Failure> {
+        let profile = self.project.kind.profile();
+        if text.len() <= profile.text_limit {
+            return Ok(());
+        }
+        let length = text.len();
+        let limit = profile.text_limit;
+        let name = profile.name;
+        Err(refused(format!("the text of `{subject}` would have {length} bytes, but {name} allows {limit}"))
+            .hint("shorten the text that people added to it"))
+    }
+}
+
+/// Refuses to update leeward's open pull request if it targets another base.
+fn check_same_base(pull: &PullRequest, base: &str) -> Result<(), Failure> {
+    if !pull.is_ours || pull.base == base {
+        return Ok(());
+    }
+    let message =
+        format!("pull request {} of this branch is open and goes to `{}`, not to `{base}`", pull.number, pull.base);
+    Err(refused(message).hint(Hint::flag("--incident", placeholder("ID"))))
+}
+
+/// Collapses a title into one line, and truncates it if it is too long.
+fn normalize_title(title: &str) -> String {
+    let line = title.split(|c: char| c.is_whitespace() || c.is_control()).filter(|word| !word.is_empty());
+    let line = line.collect::<Vec<_>>().join(" ");
+    match line.char_indices().nth(MAX_TITLE_CHARS) {
+        Some((end, _)) => format!("{}…", line[..end].trim_end()),
+        None => line,
+    }
+}

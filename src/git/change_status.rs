@@ -1,0 +1,247 @@
+//! Finds the commit that merged a change into the base branch, or the one that removed it again.
+//!
+//! The search follows the content of one file along the first-parent history, so it works the same for merge
+//! commits, squashes and rebases. The boundary of a shallow clone is never reported as the origin of a change.
+
+use std::cell::RefMut;
+use std::collections::HashMap;
+use std::path::Path;
+
+use anyhow::Context as _;
+use git2::{ErrorCode, Oid};
+use jiff::Timestamp;
+
+use super::diff::{self, diff_trees, path_text};
+use super::error::git_error;
+use super::history::belongs_to_incident;
+use super::open::Repository;
+use super::revision::Commit;
+use super::tree::{LINK, SUBMODULE, Tree};
+
+/// The number of commits to search for a change.
+const MAX_SEARCH_DEPTH: usize = 20_000;
+/// The number of commits to search for deleted files.
+const MAX_DELETION_SEARCH_DEPTH: usize = 2_000;
+
+/// Whether a change is in the base branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: ChangeStatus
+pub enum Landing {
+    // RENAME: Merged
+    Stands {
+        /// The commit that made the change, if the available history identifies it.
+        commit: Option<Commit>,
+        /// The merge commit, unless the change was squashed, rebased or fast-forwarded.
+        merge: Option<Commit>,
+    },
+    /// The change was merged, and this commit removed it.
+    // RENAME: Reverted
+    TakenOut(Commit),
+    /// The available history never contained the change.
+    // RENAME: NeverMerged
+    Never,
+}
+
+/// A file that `commit` deleted from the base branch.
+#[derive(Debug, Clone, PartialEq, Eq)]
+// RENAME: DeletedFile
+pub struct Removed {
+    pub commit: Commit,
+    pub path: String,
+    /// The content before the deletion.
+    pub bytes: Vec<u8>,
+}
+
+/// A cache of the first-parent history of a base. It grows on demand and is shared by the searches for all files.
+#[derive(Default)]
+pub(super) struct FirstParentHistory {
+    /// The commits, the newest first.
+    commits: Vec<Oid>,
+    /// For each file, the indexes in `commits` of the commits that changed it.
+    changes: HashMap<diff::TreePath, Vec<usize>>,
+    /// Earlier results, keyed by the commit, whether the change is present, and the incident.
+    results: HashMap<(Oid, bool, String), Landing>,
+}
+
+impl Repository {
+    /// Finds out whether and how a change reached `base`.
+    ///
+    /// `contains_change` tests one version of `file`. `incident` identifies leeward's commit inside a merge.
+    // RENAME: change_status
+    pub fn landing(
+        &self,
+        base: &Commit,
+        file: &str,
+        incident: &str,
+        contains_change: &dyn Fn(&[u8]) -> bool,
+    ) -> anyhow::Result<Landing> {
+        let history = &mut *self.cached_history(base)?;
+        let is_present = self.commit_has_change(history.commits[0], file, contains_change)?;
+        let mut change_index = 0;
+        loop {
+            let next_change = history.changes.get(file.as_bytes()).and_then(|positions| positions.get(change_index));
+            let Some(&position) = next_change else {
+                if self.extend_history(history)? {
+                    continue;
+                }
+                return self.describe_unchanged(is_present, &history.commits);
+            };
+
+            let commit = history.commits[position];
+            let parent = history.commits[position + 1];
+            if self.commit_has_change(parent, file, contains_change)? == is_present {
+                change_index += 1;
+                continue;
+            }
+
+            // One commit can cover a thousand clusters, so its long message is parsed only once.
+            let key = (commit, is_present, incident.to_owned());
+            if let Some(status) = history.results.get(&key) {
+                return Ok(status.clone());
+            }
+
+            let status = self.describe_transition(is_present, parent, commit, incident)?;
+            history.results.insert(key, status.clone());
+            return Ok(status);
+        }
+    }
+
+    /// Returns the cached history, after resetting it if it belongs to another base.
+    fn cached_history(&self, base: &Commit) -> anyhow::Result<RefMut<'_, FirstParentHistory>> {
+        let mut history = self.history_cache.borrow_mut();
+        let base = base.oid()?;
+        if history.commits.first() != Some(&base) {
+            *history = FirstParentHistory { commits: vec![base], ..FirstParentHistory::default() };
+        }
+        Ok(history)
+    }
+
+    /// Adds the next older commit. Returns `false` at the end of the history or at the search limit.
+    fn extend_history(&self, history: &mut FirstParentHistory) -> anyhow::Result<bool> {
+        let position = history.commits.len() - 1;
+        let last = history.commits[position];
+        let Some(parent) = self.first_parent(last)? else { return Ok(false) };
+        if position >= MAX_SEARCH_DEPTH {
+            return Ok(false);
+        }
+        let before = self.read_commit(parent)?.tree_id();
+        let after = self.read_commit(last)?.tree_id();
+        for path in diff_trees(&self.raw, Some(before), Some(after))?.into_keys() {
+            history.changes.entry(path).or_default().push(position);
+        }
+        history.commits.push(parent);
+        Ok(true)
+    }
+
+    /// Returns whether a commit has leeward's trailer for `incident`.
+    // RENAME: is_incident_commit
+    pub fn is_leewards(&self, commit: &Commit, incident: &str) -> anyhow::Result<bool> {
+        Ok(belongs_to_incident(&self.read_commit(commit.oid()?)?, incident))
+    }
+
+    /// Returns whether a file differs between a commit and its first parent.
+    pub fn is_changed_by(&self, commit: &Commit, file: &str) -> anyhow::Result<bool> {
+        let item =
+            |id: Oid| Ok::<_, anyhow::Error>(Tree::new(&self.raw, self.read_commit(id)?.tree_id()).find_item(file)?);
+        let parent = self.first_parent(commit.oid()?)?;
+        Ok(parent.map(item).transpose()?.flatten() != item(commit.oid()?)?)
+    }
+
+    /// Returns the result for a change that is in all of the searched commits, or in none.
+    fn describe_unchanged(&self, is_present: bool, history: &[Oid]) -> anyhow::Result<Landing> {
+        if !is_present {
+            return Ok(Landing::Never);
+        }
+        let is_complete = !self.is_shallow() && history.len() <= MAX_SEARCH_DEPTH;
+        let commit = match history.last() {
+            Some(root) if is_complete => Some(Commit::from_raw(&self.read_commit(*root)?)),
+            _ => None,
+        };
+        Ok(Landing::Stands { commit, merge: None })
+    }
+
+    /// Returns the result for commit `id`, which added the change if `is_present`, and otherwise removed it.
+    fn describe_transition(&self, is_present: bool, parent: Oid, id: Oid, incident: &str) -> anyhow::Result<Landing> {
+        let commit = self.read_commit(id)?;
+        if !is_present {
+            return Ok(Landing::TakenOut(Commit::from_raw(&commit)));
+        }
+        if commit.parent_count() < 2 {
+            return Ok(Landing::Stands { commit: Some(Commit::from_raw(&commit)), merge: None });
+        }
+        let merge = Some(Commit::from_raw(&commit));
+        for candidate in self.walk_commits(id, &[parent])? {
+            let candidate = candidate?;
+            if belongs_to_incident(&candidate, incident) {
+                return Ok(Landing::Stands { commit: Some(Commit::from_raw(&candidate)), merge });
+            }
+        }
+        Ok(Landing::Stands { commit: None, merge })
+    }
+
+    /// Returns the files called `name` that were deleted from subfolders of the base since `since`, newest first.
+    // RENAME: deleted_files
+    pub fn removed(&self, base: &Commit, name: &str, since: Timestamp) -> anyhow::Result<Vec<Removed>> {
+        let mut found = Vec::new();
+        let mut last = base.oid()?;
+        for _ in 0..MAX_DELETION_SEARCH_DEPTH {
+            let commit = self.read_commit(last)?;
+            let Some(parent) = self.first_parent(last)? else { break };
+            if commit.time().seconds() < since.as_second() {
+                break;
+            }
+            let before = self.read_commit(parent)?.tree_id();
+            for (path, change) in diff_trees(&self.raw, Some(before), Some(commit.tree_id()))? {
+                let path = path_text(&path);
+                let (Some(deleted), None) = (change.before, change.after) else { continue };
+                if !path.ends_with(&format!("/{name}")) || [LINK, SUBMODULE].contains(&deleted.mode) {
+                    continue;
+                }
+                let blob = self.raw.find_blob(deleted.id).map_err(git_error);
+                let bytes =
+                    blob.with_context(|| format!("failed to read `{path}` of commit `{parent}`"))?.content().to_vec();
+                found.push(Removed { commit: Commit::from_raw(&commit), path, bytes });
+            }
+            last = parent;
+        }
+        Ok(found)
+    }
+
+    fn commit_has_change(&self, id: Oid, file: &str, contains_change: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<bool> {
+        let context = || format!("failed to read `{file}` of commit `{id}`");
+        let tree = self.read_commit(id)?.tree().map_err(git_error).with_context(context)?;
+        let blob = match tree.get_path(Path::new(file)) {
+            Ok(entry) => self.raw.find_blob(entry.id()),
+            Err(error) if error.code() == ErrorCode::NotFound => return Ok(false),
+            Err(error) => Err(error),
+        };
+        Ok(contains_change(blob.map_err(git_error).with_context(context)?.content()))
+    }
+
+    /// Returns the first parent of a commit, or `None` at the start of the available history.
+    fn first_parent(&self, id: Oid) -> anyhow::Result<Option<Oid>> {
+        let commit = self.read_commit(id)?;
+        let parent = commit.parent_ids().next();
+
+        // The oldest commit of a shallow clone names a parent that was not fetched.
+        Ok(parent.filter(|parent| self.raw.find_commit(*parent).is_ok()))
+    }
+
+    /// Returns the newest commit of leeward for an incident in the history of a base.
+    // RENAME: latest_incident_commit
+    pub fn newest_ours(&self, base: &Commit, incident: &str) -> anyhow::Result<Option<Commit>> {
+        for commit in self.walk_commits(base.oid()?, &[])?.take(MAX_SEARCH_DEPTH) {
+            let commit = commit?;
+            if belongs_to_incident(&commit, incident) {
+                return Ok(Some(Commit::from_raw(&commit)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the commit with this id, or `None` if the id is invalid or unknown.
+    pub fn commit_by_id(&self, id: &str) -> Option<Commit> {
+        let commit = self.raw.find_commit(Oid::from_str(id).ok()?).ok()?;
+        Some(Commit::from_raw(&commit))
+    }
+}

@@ -1,0 +1,91 @@
+//! Compares two Git trees by object id and mode, without rename detection, attributes or configuration.
+
+use std::cmp::Ordering;
+use std::collections::BTreeMap;
+
+use anyhow::Context as _;
+use git2::Oid;
+
+use super::error::git_error;
+use super::open::Repository;
+use super::revision::Commit;
+use super::tree::TreeItem;
+
+/// A path in a Git tree, which need not be UTF-8.
+pub(super) type TreePath = Vec<u8>;
+
+/// The entries of two trees at one path. `None` means that the path does not exist.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct EntryChange {
+    pub(super) before: Option<TreeItem>,
+    pub(super) after: Option<TreeItem>,
+}
+
+/// The files that differ between two trees. Folders are not listed themselves.
+pub(super) type TreeDiff = BTreeMap<TreePath, EntryChange>;
+
+impl Repository {
+    /// Returns the paths that differ between the files of two commits, sorted.
+    pub fn changed_paths(&self, before: &Commit, after: &Commit) -> anyhow::Result<Vec<String>> {
+        let tree = |commit: &Commit| Ok::<_, anyhow::Error>(self.read_commit(commit.oid()?)?.tree_id());
+        let diff = diff_trees(&self.raw, Some(tree(before)?), Some(tree(after)?))?;
+        Ok(diff.keys().map(|path| path_text(path)).collect())
+    }
+}
+
+/// Compares two trees. `None` stands for the empty tree.
+pub(super) fn diff_trees(raw: &git2::Repository, before: Option<Oid>, after: Option<Oid>) -> anyhow::Result<TreeDiff> {
+    let mut diff = TreeDiff::new();
+    compare_folders(raw, b"", before, after, &mut diff).map_err(git_error).context("failed to compare two trees")?;
+    Ok(diff)
+}
+
+/// Adds the differences between two versions of the folder `prefix` to `delta`.
+///
+/// Unlike the diff of libgit2, this does not open unchanged subfolders.
+fn compare_folders(
+    raw: &git2::Repository,
+    prefix: &[u8],
+    before: Option<Oid>,
+    after: Option<Oid>,
+    diff: &mut TreeDiff,
+) -> Result<(), git2::Error> {
+    let tree = |id: Option<Oid>| id.map(|id| raw.find_tree(id)).transpose();
+    let before = tree(before)?;
+    let after = tree(after)?;
+    let mut old = before.iter().flat_map(git2::Tree::iter).peekable();
+    let mut new = after.iter().flat_map(git2::Tree::iter).peekable();
+
+    // Both trees are sorted, so they can be walked side by side.
+    loop {
+        let order = match (old.peek(), new.peek()) {
+            (None, None) => return Ok(()),
+            (Some(old), Some(new)) => old.cmp(new),
+            (Some(_), None) => Ordering::Less,
+            (None, Some(_)) => Ordering::Greater,
+        };
+        let old_entry = old.next_if(|_| order.is_le());
+        let new_entry = new.next_if(|_| order.is_ge());
+        let before = old_entry.as_ref().map(TreeItem::from_entry);
+        let after = new_entry.as_ref().map(TreeItem::from_entry);
+        let Some(entry) = old_entry.or(new_entry).filter(|_| before != after) else { continue };
+        let path = [prefix, entry.name_bytes()].concat();
+        if TreeItem::from_entry(&entry).is_folder() {
+            let prefix = [&path, &b"/"[..]].concat();
+            compare_folders(raw, &prefix, before.map(|item| item.id), after.map(|item| item.id), diff)?;
+        } else {
+            // Git sorts a file and a folder of the same name apart, so neither side is a folder here.
+            diff.insert(path, EntryChange { before, after });
+        }
+    }
+}
+
+pub(super) fn path_text(path: &[u8]) -> String {
+    String::from_utf8_lossy(path).into_owned()
+}
+
+/// Returns whether the paths are equal or one is inside the other.
+pub(super) fn paths_overlap(first: &[u8], second: &[u8]) -> bool {
+    let (short, long) = if first.len() <= second.len() { (first, second) } else { (second, first) };
+    long.strip_prefix(short).is_some_and(|rest| rest.is_empty() || rest.starts_with(b"/"))
+}
