@@ -1,49 +1,51 @@
-//! The script of `plan --direct`, run by `sh` against controllers that a parent deploys.
+//! Runs the script of `plan --direct`, which suspends the GitOps controller and patches the live cluster.
+//!
+//! Here a parent `Kustomization` or `Application` deploys the suspended object, and must not undo the suspension.
 
 use std::process::Output;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::argo::{Mode, Sync, application};
-use crate::bed::Bed;
-use crate::flux::kustomization;
-use crate::gitea::{Repository, Tree};
-use crate::process::search_path;
-use crate::room::until;
-use crate::{operator, program};
+use crate::testbed::Testbed;
+use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
+use crate::testbed::flux::kustomization;
+use crate::testbed::gitea::{FileTree, GiteaRepo};
+use crate::testbed::process::search_path;
+use crate::testbed::wait::wait_until;
+use crate::testbed::{program, pxc_objects};
 
 /// Runs a script with the real `kubectl` and `leeward`.
-fn run_script(bed: &Bed, repository: &Repository<'_>, script: &str) -> Output {
+fn run_script(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str) -> Output {
     let programs = [program::path("kubectl").unwrap(), env!("CARGO_BIN_EXE_leeward").into()];
     let folders = programs.iter().map(|program| program.parent().unwrap().to_owned());
     let path = std::env::join_paths(folders.chain(std::env::split_paths(&search_path()))).unwrap();
 
-    let mut shell = bed.tool("sh");
+    let mut shell = testbed.command("sh");
     shell.args(["-c", script]).current_dir(repository.folder());
-    shell.env("PATH", path).env("KUBECONFIG", bed.kubernetes().kubeconfig()).output().unwrap()
+    shell.env("PATH", path).env("KUBECONFIG", testbed.kubernetes().kubeconfig()).output().unwrap()
 }
 
-fn run_successfully(bed: &Bed, repository: &Repository<'_>, script: &str) -> String {
-    let output = run_script(bed, repository, script);
+fn run_successfully(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str) -> String {
+    let output = run_script(testbed, repository, script);
     assert!(output.status.success(), "{script}\n{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Runs the commands of a program that the script has as comments.
-fn run_later_steps(bed: &Bed, repository: &Repository<'_>, script: &str, program: &str) {
+/// Runs the script's commented-out commands that start with `program`. They are the steps for after the outage.
+fn run_later_steps(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str, program: &str) {
     let comments = script.lines().filter_map(|line| line.strip_prefix("# "));
     let commands: Vec<_> = comments.filter(|line| line.starts_with(program)).collect();
     assert!(!commands.is_empty(), "{script}");
 
-    run_successfully(bed, repository, &commands.join(" && "));
+    run_successfully(testbed, repository, &commands.join(" && "));
 }
 
 /// Proposes the change as the script says, merges it with a new cluster size, and returns the revision.
-fn merge_proposal(bed: &Bed, repository: &Repository<'_>, script: &str, namespaces: &[&str]) -> String {
+fn merge_proposal(testbed: &Testbed, repository: &GiteaRepo<'_>, script: &str, namespaces: &[&str]) -> String {
     repository.git(&["config", "user.name", "Pat"]).unwrap();
     repository.git(&["config", "user.email", "pat@example.org"]).unwrap();
-    run_later_steps(bed, repository, script, "leeward ");
+    run_later_steps(testbed, repository, script, "leeward ");
 
     let branch = repository.git(&["for-each-ref", "--format=%(refname)", "refs/heads/leeward"]).unwrap();
     repository.git(&["merge", "--ff-only", &branch]).unwrap();
@@ -53,7 +55,7 @@ fn merge_proposal(bed: &Bed, repository: &Repository<'_>, script: &str, namespac
 }
 
 fn cluster_manifest(namespace: &str, size: u8) -> String {
-    let mut cluster = operator::sample(namespace);
+    let mut cluster = pxc_objects::sample_cluster(namespace);
     cluster["spec"]["pxc"]["size"] = size.into();
     cluster["spec"]["backup"]["storages"]["minio"]["s3"]["bucket"] = namespace.into();
     cluster["spec"]["backup"]["schedule"] =
@@ -63,15 +65,15 @@ fn cluster_manifest(namespace: &str, size: u8) -> String {
 }
 
 /// Creates the namespaces and returns a folder with a cluster for each.
-fn create_clusters(bed: &Bed, namespaces: &[&str]) -> Tree {
+fn create_clusters(testbed: &Testbed, namespaces: &[&str]) -> FileTree {
     let target = json!({
         "type": "s3", "endpoint": "https://new.example", "bucket": "new", "region": "us-east-1", "credentialsSecret": "new",
     });
     let mut files =
-        Tree::from([("leeward.yaml".to_owned(), json!({"version": 1, "targets": {"new": target}}).to_string())]);
+        FileTree::from([("leeward.yaml".to_owned(), json!({"version": 1, "targets": {"new": target}}).to_string())]);
 
     for namespace in namespaces {
-        bed.kubernetes().namespace(namespace).unwrap();
+        testbed.kubernetes().create_namespace(namespace).unwrap();
         files.insert(format!("{namespace}/db.yaml"), cluster_manifest(namespace, 3));
         files.insert(format!("{namespace}/kustomization.yaml"), "resources:\n- db.yaml\n".to_owned());
     }
@@ -80,10 +82,10 @@ fn create_clusters(bed: &Bed, namespaces: &[&str]) -> Tree {
 }
 
 /// Waits until each cluster backs up to `storage` and has `size` nodes.
-fn assert_clusters(bed: &Bed, namespaces: &[&str], storage: &str, size: u8) {
+fn assert_clusters(testbed: &Testbed, namespaces: &[&str], storage: &str, size: u8) {
     for namespace in namespaces {
-        let result = until(Duration::from_mins(2), || {
-            let spec = &bed.kubernetes().get(&["pxc", "db", "-n", namespace])?["spec"];
+        let result = wait_until(Duration::from_mins(2), || {
+            let spec = &testbed.kubernetes().get(&["pxc", "db", "-n", namespace])?["spec"];
             let matches = spec["backup"]["schedule"][0]["storageName"] == storage && spec["pxc"]["size"] == size;
             if matches { Ok(()) } else { Err(spec.to_string()) }
         });
@@ -93,29 +95,28 @@ fn assert_clusters(bed: &Bed, namespaces: &[&str], storage: &str, size: u8) {
 
 const PLAN: &str = "leeward plan --storage minio --to new --direct --context bed";
 
-pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(bed: &Bed) {
-    let kubernetes = bed.kubernetes();
-    if !operator::defined(kubernetes, "a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it") {
-        return;
-    }
+pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(testbed: &Testbed) {
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
 
     // Git leaves `suspend` unset for the first, sets it to false for the second, and has no Kustomization for the third.
     let namespaces = ["direct-unset", "direct-false", "direct-unknown"];
-    let repository = bed.gitea().repository("direct").unwrap();
+    let repository = testbed.gitea().create_repository("direct").unwrap();
     let [unset, mut explicit, unknown] = namespaces.map(|folder| kustomization(&repository, folder));
     explicit["spec"]["suspend"] = false.into();
     let parent = kustomization(&repository, "parent");
 
-    let mut files = create_clusters(bed, &namespaces);
+    let mut files = create_clusters(testbed, &namespaces);
     for (name, manifest) in [("unset", &unset), ("false", &explicit), ("self", &parent)] {
         files.insert(format!("parent/{name}.yaml"), manifest.to_string());
     }
 
     let first = repository.push(&files, "first").unwrap();
-    bed.flux().follow_as(&repository, &[parent, unknown]).unwrap();
-    assert_clusters(bed, &namespaces, "minio", 3);
+    testbed.flux().deploy(&repository, &[parent, unknown]).unwrap();
+    assert_clusters(testbed, &namespaces, "minio", 3);
 
-    let reconcile = |revision: &str| assert_eq!(bed.flux().settle(&repository, revision).unwrap()["parent"], Ok(()));
+    let reconcile =
+        |revision: &str| assert_eq!(testbed.flux().reconcile(&repository, revision).unwrap()["parent"], Ok(()));
     let suspended = || {
         ["direct.direct-unset", "direct.direct-false"]
             .map(|name| kubernetes.get(&["ks", name, "-n", "flux-system"]).unwrap()["spec"]["suspend"] == true)
@@ -123,81 +124,79 @@ pub(crate) fn a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it(b
 
     // Control: the parent undoes a plain `kubectl patch`.
     let plain = r#"kubectl patch ks direct.direct-unset direct.direct-false -n flux-system --type merge -p '{"spec":{"suspend":true}}'"#;
-    run_successfully(bed, &repository, plain);
+    run_successfully(testbed, &repository, plain);
     reconcile(&first);
     assert_eq!(suspended(), [false, false]);
     reconcile(&first);
 
     // A script for a site that deploys another folder changes nothing here.
-    let single = run_successfully(bed, &repository, &format!("{PLAN} --cluster direct-unset/db"));
-    assert!(!run_script(bed, &repository, &single.replace("=./direct-unset", "=./other-site")).status.success());
+    let single = run_successfully(testbed, &repository, &format!("{PLAN} --cluster direct-unset/db"));
+    assert!(!run_script(testbed, &repository, &single.replace("=./direct-unset", "=./other-site")).status.success());
     assert_eq!(suspended(), [false, false]);
 
-    let script = run_successfully(bed, &repository, PLAN);
-    run_successfully(bed, &repository, &script);
+    let script = run_successfully(testbed, &repository, PLAN);
+    run_successfully(testbed, &repository, &script);
     for _ in 0..2 {
         reconcile(&first);
         assert_eq!(suspended(), [true, true]);
-        assert_clusters(bed, &namespaces, "new", 3);
+        assert_clusters(testbed, &namespaces, "new", 3);
     }
 
-    let merged = merge_proposal(bed, &repository, &script, &namespaces);
+    let merged = merge_proposal(testbed, &repository, &script, &namespaces);
     reconcile(&merged);
-    assert_clusters(bed, &namespaces, "new", 3);
+    assert_clusters(testbed, &namespaces, "new", 3);
 
-    run_later_steps(bed, &repository, &script, "kubectl ");
+    run_later_steps(testbed, &repository, &script, "kubectl ");
     reconcile(&merged);
-    assert_clusters(bed, &namespaces, "new", 5);
+    assert_clusters(testbed, &namespaces, "new", 5);
 
     // The parent manages its children again.
-    run_successfully(bed, &repository, plain);
+    run_successfully(testbed, &repository, plain);
     reconcile(&merged);
     assert_eq!(suspended(), [false, false]);
 }
 
-pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(bed: &Bed) {
-    let kubernetes = bed.kubernetes();
-    if !operator::defined(kubernetes, "an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it") {
-        return;
-    }
+pub(crate) fn an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it(testbed: &Testbed) {
+    let kubernetes = testbed.kubernetes();
+    pxc_objects::install_crds(kubernetes);
 
     let skip = "argocd.argoproj.io/skip-reconcile";
     let namespaces = ["apps-unset", "apps-false"];
-    let repository = bed.gitea().repository("apps").unwrap();
-    let create = |folder: &str| application(&repository, folder, (Mode::ClientSide, Sync::SelfHealed));
+    let repository = testbed.gitea().create_repository("apps").unwrap();
+    let create = |folder: &str| application(&repository, folder, ArgoApplyMode::ClientSide, ArgoSyncPolicy::SelfHealed);
     let parents = ["running", "suspended"].map(create);
     let [mut unset, mut explicit] = namespaces.map(create);
     explicit["metadata"]["annotations"][skip] = "false".into();
 
-    let mut files = create_clusters(bed, &namespaces);
+    let mut files = create_clusters(testbed, &namespaces);
     files.insert("running/child.yaml".to_owned(), unset.to_string());
     files.insert("suspended/child.yaml".to_owned(), explicit.to_string());
     files.insert("bootstrap/running.yaml".to_owned(), parents[0].to_string());
     files.insert("bootstrap/suspended.yaml".to_owned(), parents[1].to_string());
     let first = repository.push(&files, "first").unwrap();
-    bed.argo().follow_as(&parents).unwrap();
-    assert_clusters(bed, &namespaces, "minio", 3);
-    bed.argo().sync(&repository, &first).unwrap();
+    testbed.argo().deploy(&parents).unwrap();
+    assert_clusters(testbed, &namespaces, "minio", 3);
+    testbed.argo().sync(&repository, &first).unwrap();
 
-    let script = run_successfully(bed, &repository, PLAN);
-    run_successfully(bed, &repository, &script);
+    let script = run_successfully(testbed, &repository, PLAN);
+    run_successfully(testbed, &repository, &script);
 
     // Make the parent that still runs apply its child again.
     unset["metadata"]["labels"]["edited"] = "true".into();
-    repository.push(&Tree::from([("running/child.yaml".to_owned(), unset.to_string())]), "label").unwrap();
+    repository.push(&FileTree::from([("running/child.yaml".to_owned(), unset.to_string())]), "label").unwrap();
     let refresh = "kubectl annotate app -n argocd -l testbed/follows=apps --overwrite argocd.argoproj.io/refresh=hard";
-    run_successfully(bed, &repository, refresh);
+    run_successfully(testbed, &repository, refresh);
     let wait =
         "kubectl wait app apps.apps-unset -n argocd --for='jsonpath={.metadata.labels.edited}=true' --timeout=120s";
-    run_successfully(bed, &repository, wait);
+    run_successfully(testbed, &repository, wait);
 
     for name in ["apps.apps-unset", "apps.apps-false"] {
         let live: Value = kubernetes.get(&["app", name, "-n", "argocd"]).unwrap();
         assert_eq!(live["metadata"]["annotations"][skip], "true", "{name}");
     }
-    assert_clusters(bed, &namespaces, "new", 3);
+    assert_clusters(testbed, &namespaces, "new", 3);
 
-    merge_proposal(bed, &repository, &script, &namespaces);
-    run_later_steps(bed, &repository, &script, "kubectl ");
-    assert_clusters(bed, &namespaces, "new", 5);
+    merge_proposal(testbed, &repository, &script, &namespaces);
+    run_later_steps(testbed, &repository, &script, "kubectl ");
+    assert_clusters(testbed, &namespaces, "new", 5);
 }

@@ -1,69 +1,45 @@
-//! The built program against real components as plain processes: a Kubernetes API server, Flux, Argo CD, Gitea, MinIO,
-//! the operator on played nodes. Started by `tests/real/run`, which builds them; under a plain `cargo test` every test here is skipped by name.
+//! Tests leeward against real components that run as plain processes: Kubernetes, Flux, Argo CD, Gitea, S3 servers and
+//! the PXC operator.
+//!
+//! Run them with `tests/real/run`, which installs the programs and isolates the network. A plain `cargo test` ignores
+//! them. To add a test, write a function that takes a `&Testbed` and list it in [`TESTS`].
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "helpers of tests fail as tests do")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "test helpers fail by panicking")]
 
-mod applied;
-mod argo;
-mod argo_parts;
-mod bed;
-mod certificate;
-mod copied;
-mod copied_sites;
-mod diagnosed;
+mod argocd_recovery;
+mod backup_retry;
+mod controllers;
+mod copy_script;
+mod copy_two_sites;
+mod diagnose_cluster;
 mod direct;
-mod faults;
 mod fidelity;
-mod flux;
-mod gitea;
-mod gitops;
-mod http;
+mod guards;
+mod harness;
+mod incident;
+mod key_delivery;
 mod keys;
-mod kubernetes;
-mod minio;
-mod moved;
-mod operated;
-mod operator;
-mod percona;
+mod moved_objects;
+mod parallel;
 mod preview;
-mod process;
-mod program;
-mod published;
 mod pull_request;
-mod room;
-mod run;
+mod requirement;
 mod sites;
 mod smoke;
-mod software;
 mod storage;
 mod stores;
-mod story;
 #[path = "../support/mod.rs"]
 mod support;
-mod synced;
+mod testbed;
+mod verify_applied;
+mod verify_failures;
 
-use run::Test;
+use harness::RealTest;
+use requirement::Requirement;
 
-/// What a cluster is made of.
-const CLUSTER: &[&str] = &["etcd", "kube-apiserver", "kubectl"];
-/// A cluster that makes service accounts and ends what it deletes.
-const WHOLE_CLUSTER: &[&str] = &["etcd", "kube-apiserver", "kube-controller-manager", "kubectl"];
-
-/// The operator on a cluster whose nodes are played.
-const OPERATOR: &[&str] =
-    &["etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubectl", "kwok", "pxc-operator"];
-/// S3 servers alone.
-const STORAGE: &[&str] = &["minio", "mc"];
-/// Whichever S3 servers are here.
-const STORES: &[&str] = &["mc"];
-/// A cluster, S3 servers, and what copies between them.
-const COPIED: &[&str] = &["etcd", "kube-apiserver", "kubectl", "minio", "mc", "versitygw", "rclone"];
-/// An API server and MinIO.
-const KEYS: &[&str] = &["etcd", "kube-apiserver", "kubectl", "minio", "mc"];
-/// The same with SOPS.
-const SOPS: &[&str] = &["etcd", "kube-apiserver", "kubectl", "minio", "mc", "sops", "age-keygen"];
-/// The same with Argo CD, and storages.
-const SYNCED: &[&str] = &[
+const KUBERNETES: Requirement = Requirement::Programs(&["etcd", "kube-apiserver", "kubectl"]);
+const CONTROLLER_MANAGER: Requirement = Requirement::Programs(&["kube-controller-manager"]);
+const OPERATOR: Requirement = Requirement::IsolatedPrograms(&[
     "etcd",
     "kube-apiserver",
     "kube-controller-manager",
@@ -71,167 +47,137 @@ const SYNCED: &[&str] = &[
     "kubectl",
     "kwok",
     "pxc-operator",
-    "gitea",
-    "argocd",
-    "redis",
-    "kustomize",
-    "minio",
-    "mc",
-];
-/// The operator on a cluster whose nodes are played, and S3 servers.
-const OPERATED_STORAGE: &[&str] = &[
-    "etcd",
-    "kube-apiserver",
-    "kube-controller-manager",
-    "kube-scheduler",
-    "kubectl",
-    "kwok",
-    "pxc-operator",
-    "minio",
-    "mc",
-];
-/// All that a whole recovery or move needs.
-const STORY: &[&str] = &[
-    "etcd",
-    "kube-apiserver",
-    "kube-controller-manager",
-    "kube-scheduler",
-    "kubectl",
-    "kwok",
-    "pxc-operator",
-    "minio",
-    "mc",
-    "versitygw",
-    "gitea",
-    "source-controller",
-    "kustomize-controller",
-];
-/// The forge alone.
-const FORGE: &[&str] = &["gitea"];
-/// Flux on a cluster, a storage, and what encrypts Secrets for Git.
-const PUBLISHED: &[&str] = &[
-    "etcd",
-    "kube-apiserver",
-    "kubectl",
-    "gitea",
-    "source-controller",
-    "kustomize-controller",
-    "minio",
-    "mc",
-    "sops",
-    "age-keygen",
-    "kubeseal",
-    "sealed-secrets",
-];
-/// Flux on a cluster, reading from the forge.
-const FLUX: &[&str] = &["etcd", "kube-apiserver", "kubectl", "gitea", "source-controller", "kustomize-controller"];
-/// Argo CD on a cluster, reading from the forge.
-const ARGO: &[&str] = &["etcd", "kube-apiserver", "kubectl", "gitea", "argocd", "redis", "kustomize"];
+]);
+const GITEA: Requirement = Requirement::Programs(&["gitea"]);
+const FLUX: Requirement = Requirement::Programs(&["gitea", "source-controller", "kustomize-controller"]);
+const ARGO_CD: Requirement = Requirement::IsolatedPrograms(&["gitea", "argocd", "redis", "kustomize"]);
+const MINIO: Requirement = Requirement::Programs(&["minio", "mc"]);
+const VERSITYGW: Requirement = Requirement::Programs(&["versitygw", "mc"]);
+const SEAWEEDFS: Requirement = Requirement::Programs(&["weed", "mc"]);
+const GARAGE: Requirement = Requirement::Programs(&["garage", "mc"]);
+const RCLONE: Requirement = Requirement::Programs(&["rclone"]);
+const SOPS: Requirement = Requirement::Programs(&["sops", "age-keygen"]);
+const SEALED_SECRETS: Requirement = Requirement::Programs(&["kubeseal", "sealed-secrets"]);
+const SCHEMA_VERSION: Requirement = Requirement::KubernetesVersion(preview::schemas::KUBERNETES_VERSION);
+const OPERATOR_FILES: Requirement = Requirement::OperatorFiles;
+const MOUNTS: Requirement = Requirement::Mounts;
+const FULL_RUN: Requirement = Requirement::FullRun;
 
-/// Both controllers on a cluster, reading from the forge.
-const BOTH: &[&str] = &[
-    "etcd",
-    "kube-apiserver",
-    "kubectl",
-    "gitea",
-    "source-controller",
-    "kustomize-controller",
-    "argocd",
-    "redis",
-    "kustomize",
-];
-
-/// A test under its path.
+/// Declares a test with its requirements. The function's path becomes the test's name.
 macro_rules! test {
-    ($needs:expr, $file:ident :: $name:ident) => {
-        Test { name: concat!(stringify!($file), "::", stringify!($name)), needs: $needs, run: $file::$name }
+    ($module:ident $(:: $segment:ident)+, $requirements:expr) => {
+        RealTest {
+            name: concat!(stringify!($module) $(, "::", stringify!($segment))+),
+            requirements: &$requirements,
+            run: $module $(:: $segment)+,
+        }
     };
 }
 
-/// Every test, in the order of their start.
-const TESTS: &[Test] = &[
-    test!(CLUSTER, smoke::the_api_server_takes_the_operators_definitions_and_a_cluster),
-    test!(WHOLE_CLUSTER, smoke::a_deleted_namespace_is_gone_with_what_was_in_it),
-    test!(FORGE, smoke::the_forge_takes_a_push_and_merges_a_pull_request),
-    test!(STORAGE, smoke::the_storage_keeps_what_a_key_may_put_and_has_it_after_a_restart),
-    test!(STORAGE, smoke::the_storage_says_what_keeps_it_from_writing),
-    test!(COPIED, copied::copies_are_whole_before_they_are_marked_and_a_second_run_continues),
-    test!(COPIED, copied_sites::each_restore_reads_the_data_of_its_own_cluster),
-    // First of those with the operator: its schedules take eight minutes.
-    test!(STORY, story::the_operator_prunes_no_good_backup_too_many_at_any_stage),
-    test!(KEYS, keys::a_refused_key_is_replaced_and_ends_once_no_secret_has_it),
-    test!(KEYS, keys::a_server_that_dies_at_any_step_gets_one_key_in_the_end),
-    test!(KEYS, keys::revoking_spares_earlier_backups_copies_and_other_keys_of_the_user),
-    test!(SOPS, published::sops_commands_change_only_the_key_in_the_file_of_each_site),
-    test!(PUBLISHED, published::a_new_key_gets_into_each_secret_the_way_the_team_keeps_it),
-    test!(STORY, faults::verify_comes_to_the_right_end_whatever_fails_and_a_rerun_to_a_good_one),
-    test!(SYNCED, synced::argo_cd_brings_a_recovery_to_its_end_as_flux_does),
-    test!(OPERATOR, operated::what_the_guards_refuse_breaks_the_cluster_as_they_say),
-    test!(OPERATOR, operated::a_cron_with_a_short_checksum_ends_the_operator),
-    test!(OPERATOR, operated::a_backup_whose_pods_fail_is_tried_again_and_then_failed),
-    test!(STORY, story::a_storage_dies_and_backups_go_on_elsewhere_without_losing_one),
-    test!(STORY, story::backups_leave_a_storage_that_works_without_a_gap),
-    test!(OPERATED_STORAGE, storage::a_diagnosis_is_timed_beside_the_runbook),
-    test!(STORAGE, storage::an_endpoint_that_does_not_answer_calls_for_another_place),
-    test!(STORAGE, storage::a_certificate_that_nobody_can_trust_calls_for_no_other_place),
-    test!(STORAGE, storage::a_key_that_is_not_good_calls_for_another_key),
-    test!(STORAGE, storage::a_policy_that_denies_an_operation_is_named_with_it),
-    test!(STORAGE, storage::a_marker_leaves_no_version_behind_but_where_nobody_may_remove_one),
-    test!(STORAGE, storage::a_place_that_is_named_wrongly_calls_for_its_right_name),
-    test!(STORAGE, storage::a_storage_without_room_shows_it_to_who_writes),
-    test!(STORAGE, storage::a_server_that_cannot_serve_is_told_from_one_that_is_starting),
-    test!(STORES, stores::the_table_of_stores_says_what_was_measured),
-    test!(OPERATOR, diagnosed::what_pods_of_failed_backups_log_is_taken_for_what_it_is),
-    test!(OPERATOR, diagnosed::a_collector_that_crashes_names_the_storage_and_what_it_stops),
-    test!(OPERATOR, diagnosed::pods_that_cannot_start_say_why),
-    test!(OPERATOR, diagnosed::what_is_saved_of_a_cluster_gives_the_same_answer_without_it),
-    test!(OPERATOR, diagnosed::with_the_shipped_rights_it_sees_everything_and_with_one_less_it_names_it),
-    // Last of those with the operator: it waits until it is alone.
-    test!(STORY, faults::verify_outlives_an_api_server_that_starts_again),
-    test!(CLUSTER, preview::with_the_shipped_rights_it_shows_everything_and_with_one_less_it_names_it),
-    test!(CLUSTER, preview::a_preview_is_timed_beside_kubectl_diff),
-    test!(CLUSTER, preview::no_output_shows_a_secret_in_any_form),
-    test!(CLUSTER, preview::a_server_that_cannot_be_asked_is_named_for_each_object),
-    test!(CLUSTER, preview::each_object_says_its_own_trouble_and_the_rest_is_shown),
-    test!(CLUSTER, preview::a_field_of_another_manager_is_taken_as_the_controller_takes_it),
-    test!(CLUSTER, preview::what_only_the_server_fills_in_is_shown_as_a_difference_to_the_prediction),
-    test!(CLUSTER, preview::what_a_server_that_ends_did_not_answer_is_trouble_of_each_object),
-    test!(CLUSTER, preview::a_server_that_ends_in_the_middle_of_a_run_is_said_of_what_it_left),
-    test!(CLUSTER, preview::the_embedded_tables_are_what_the_server_says_of_each_kind),
-    test!(CLUSTER, preview::what_the_server_makes_of_objects_is_what_the_tables_make_of_them),
-    test!(FORGE, pull_request::a_pull_request_is_opened_once_and_left_alone_where_nothing_changed),
-    test!(FORGE, pull_request::a_closed_pull_request_stays_closed_until_somebody_asks),
-    test!(FORGE, pull_request::commits_of_people_stay_and_a_moved_base_is_merged),
-    test!(FORGE, pull_request::a_merged_pull_request_names_the_next_stage),
-    test!(FORGE, pull_request::a_wrong_token_leaves_the_branch_and_the_page_that_compares),
-    test!(FORGE, pull_request::of_twenty_runs_at_once_one_opens_the_pull_request),
-    test!(FORGE, pull_request::a_preview_is_one_comment_however_often_it_is_made),
-    test!(FORGE, pull_request::what_people_review_and_write_stays),
-    test!(FORGE, pull_request::what_is_asked_for_later_is_added_and_nothing_else_is_written),
-    test!(FORGE, pull_request::a_branch_that_was_deleted_is_there_again_and_its_pull_request_stays_closed),
-    test!(FORGE, pull_request::a_conflict_of_people_is_named_and_left_to_them),
-    test!(FORGE, pull_request::a_protected_branch_is_told_with_the_way_round_it),
-    test!(FORGE, pull_request::tokens_that_may_not_are_told_apart),
-    test!(FORGE, pull_request::a_forge_that_is_started_again_in_the_middle_ends_with_one),
-    test!(FORGE, pull_request::of_several_remotes_the_named_one_gets_it),
-    test!(FORGE, pull_request::the_actions_of_the_readme_propose_and_comment),
-    test!(FORGE, pull_request::a_withdrawn_proposal_is_closed_and_one_with_a_commit_of_somebody_else_stays),
-    test!(FLUX, gitops::flux_applies_each_folder_and_says_which_it_refuses),
-    test!(ARGO, gitops::argo_cd_syncs_both_ways_and_heals_where_it_is_told_to),
-    test!(ARGO, gitops::argo_cd_shows_what_a_changed_checkout_would_change),
-    test!(FLUX, sites::an_incident_keeps_two_sites_with_the_same_names_apart),
-    test!(FLUX, direct::a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it),
-    test!(ARGO, direct::an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it),
-    test!(FLUX, moved::flux_hands_over_or_recreates_what_the_preview_says),
-    test!(FLUX, fidelity::flux_does_what_the_preview_says),
-    test!(ARGO, fidelity::argo_cd_does_what_the_preview_says),
-    test!(ARGO, fidelity::argo_cd_applying_on_the_server_does_what_the_preview_says),
-    test!(ARGO, fidelity::argo_cd_that_heals_does_what_the_preview_says),
-    test!(FLUX, applied::flux_is_told_to_have_applied_our_commit_only_where_it_has),
-    test!(ARGO, applied::argo_cd_is_told_to_have_applied_our_commit_only_where_it_has),
-    test!(BOTH, gitops::an_added_storage_goes_with_flux_and_stays_with_argo_cd),
+/// All tests, in the order in which they start.
+const TESTS: &[RealTest] = &[
+    test!(smoke::api_server_accepts_the_crds_and_a_cluster, [KUBERNETES, OPERATOR_FILES]),
+    test!(smoke::controller_manager_finishes_deleting_a_namespace, [KUBERNETES, CONTROLLER_MANAGER]),
+    test!(smoke::gitea_accepts_a_push_and_merges_a_pull_request, [GITEA]),
+    test!(smoke::minio_enforces_policies_and_keeps_objects_across_a_restart, [MINIO]),
+    test!(smoke::minio_rejects_writes_without_quorum_or_space, [MINIO, MOUNTS]),
+    test!(
+        copy_script::marks_only_complete_copies_and_resumes_on_a_rerun,
+        [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_FILES]
+    ),
+    test!(
+        copy_two_sites::each_restore_reads_the_data_of_its_own_cluster,
+        [KUBERNETES, MINIO, VERSITYGW, RCLONE, OPERATOR_FILES]
+    ),
+    // The first test with the operator, because its schedules take eight minutes.
+    test!(incident::retention::retention_deletes_only_expired_backups_at_every_stage, [OPERATOR, FLUX, MINIO]),
+    test!(keys::replaces_a_key_and_revokes_it_once_no_secret_has_it, [KUBERNETES, MINIO, OPERATOR_FILES]),
+    test!(keys::a_rerun_after_a_server_crash_creates_no_second_key, [KUBERNETES, MINIO]),
+    test!(keys::revoking_spares_earlier_backups_copies_and_other_keys_of_the_user, [KUBERNETES, MINIO, OPERATOR_FILES]),
+    test!(key_delivery::sops_commands_change_only_the_key_in_the_file_of_each_site, [KUBERNETES, MINIO, SOPS]),
+    test!(
+        key_delivery::delivers_a_key_with_sops_sealed_secrets_and_kubectl,
+        [KUBERNETES, FLUX, MINIO, SOPS, SEALED_SECRETS, MOUNTS, OPERATOR_FILES]
+    ),
+    test!(verify_failures::reports_each_failure_and_passes_on_a_rerun, [OPERATOR, FLUX, MINIO]),
+    test!(argocd_recovery::completes_a_failover_with_argo_cd, [OPERATOR, ARGO_CD, MINIO]),
+    test!(guards::flagged_settings_break_the_operator_as_documented, [OPERATOR]),
+    test!(guards::operator_crash::a_cron_with_a_short_checksum_crashes_the_operator, [OPERATOR, FULL_RUN]),
+    test!(backup_retry::a_backup_is_retried_once_and_then_fails, [OPERATOR]),
+    test!(incident::failover_and_failback_lose_no_backup, [OPERATOR, FLUX, MINIO]),
+    test!(incident::planned_move::moves_backups_and_detects_a_binlog_gap, [OPERATOR, FLUX, MINIO, VERSITYGW]),
+    test!(storage::benchmark::times_diagnose_against_the_runbook, [OPERATOR, MINIO]),
+    test!(storage::connection::recommends_failover_for_an_unreachable_endpoint, [MINIO]),
+    test!(storage::tls::recommends_no_failover_for_tls_errors, [MINIO]),
+    test!(storage::access::recommends_rotation_for_a_rejected_key, [MINIO]),
+    test!(storage::access::names_the_operation_that_a_policy_denies, [MINIO]),
+    test!(storage::access::write_probe_leaves_no_version_unless_objects_are_locked, [MINIO]),
+    test!(storage::access::detects_a_wrong_bucket_clock_endpoint_or_region, [MINIO]),
+    test!(storage::space::write_probe_detects_an_exceeded_quota, [MINIO]),
+    test!(storage::space::write_probe_detects_a_full_disk, [MINIO, MOUNTS]),
+    test!(storage::quorum::distinguishes_a_lost_quorum_from_a_starting_server, [MINIO]),
+    test!(stores::minio_matches_the_documented_table, [MINIO]),
+    test!(stores::versitygw_matches_the_documented_table, [VERSITYGW]),
+    test!(stores::seaweedfs_matches_the_documented_table, [SEAWEEDFS]),
+    test!(stores::garage_matches_the_documented_table, [GARAGE]),
+    test!(diagnose_cluster::finds_the_cause_in_the_logs_of_failed_pods, [OPERATOR]),
+    test!(diagnose_cluster::reports_a_crashing_collector_and_its_effects, [OPERATOR]),
+    test!(diagnose_cluster::explains_why_a_pod_cannot_start, [OPERATOR]),
+    test!(diagnose_cluster::saved_evidence_gives_the_same_report_offline, [OPERATOR]),
+    test!(diagnose_cluster::rbac::shipped_role_suffices_and_each_missing_permission_is_named, [OPERATOR]),
+    // The last test with the operator, because it waits until the others have finished.
+    test!(verify_failures::survives_a_restart_of_the_api_server, [OPERATOR, FLUX, MINIO]),
+    test!(preview::rbac::shipped_roles_suffice_and_each_missing_permission_is_named, [KUBERNETES, OPERATOR_FILES]),
+    test!(preview::benchmark::times_preview_against_kubectl_diff, [KUBERNETES, OPERATOR_FILES]),
+    test!(preview::secrets::no_output_shows_a_secret_in_any_form, [KUBERNETES, OPERATOR_FILES]),
+    test!(preview::errors::reports_an_inaccessible_server_for_each_object, [KUBERNETES]),
+    test!(preview::errors::reports_errors_per_object_and_shows_the_rest, [KUBERNETES]),
+    test!(preview::dry_run::predicts_that_the_controller_overwrites_another_field_manager, [KUBERNETES]),
+    test!(preview::dry_run::shows_server_defaults_as_differences_from_the_prediction, [KUBERNETES]),
+    test!(preview::connection_loss::reports_unread_objects_when_the_connection_is_cut, [KUBERNETES]),
+    test!(preview::connection_loss::reports_unread_objects_when_the_server_stops, [KUBERNETES]),
+    test!(preview::schemas::embedded_operator_schemas_match_the_server, [KUBERNETES, OPERATOR_FILES]),
+    test!(preview::schemas::embedded_kubernetes_schemas_match_the_server, [KUBERNETES, SCHEMA_VERSION]),
+    test!(preview::schemas::defaulting_and_pruning_match_the_server, [KUBERNETES, OPERATOR_FILES]),
+    test!(pull_request::a_rerun_leaves_the_pull_request_unchanged, [GITEA]),
+    test!(pull_request::a_closed_pull_request_stays_closed_without_reopen, [GITEA]),
+    test!(pull_request::keeps_user_commits_and_merges_a_moved_base, [GITEA]),
+    test!(pull_request::a_merged_pull_request_names_the_next_stage, [GITEA]),
+    test!(pull_request::a_wrong_token_still_pushes_and_prints_the_compare_url, [GITEA]),
+    test!(pull_request::twenty_concurrent_runs_open_one_pull_request, [GITEA]),
+    test!(pull_request::repeated_previews_keep_one_comment, [GITEA]),
+    test!(pull_request::user_edits::keeps_reviews_comments_and_edited_text, [GITEA]),
+    test!(pull_request::user_edits::adds_new_labels_and_reviewers_only_once, [GITEA]),
+    test!(pull_request::user_edits::restores_a_deleted_branch_without_reopening, [GITEA]),
+    test!(pull_request::user_edits::refuses_to_resolve_a_conflict_between_user_commits, [GITEA]),
+    test!(pull_request::permissions::suggests_an_alternative_to_a_protected_branch, [GITEA]),
+    test!(pull_request::permissions::distinguishes_read_only_foreign_and_invalid_tokens, [GITEA]),
+    test!(pull_request::remotes::opens_one_pull_request_despite_a_gitea_restart, [GITEA]),
+    test!(pull_request::remotes::uses_the_selected_remote, [GITEA]),
+    test!(pull_request::actions::actions_open_a_pull_request_and_comment_on_it, [GITEA]),
+    test!(pull_request::withdraw::closes_the_pull_request_unless_a_user_committed, [GITEA]),
+    test!(controllers::flux_applies_valid_folders_and_reports_a_broken_one, [KUBERNETES, FLUX]),
+    test!(controllers::argo_cd_syncs_in_both_apply_modes_and_self_heals, [KUBERNETES, ARGO_CD]),
+    test!(controllers::argo_cd_diffs_a_local_checkout, [KUBERNETES, ARGO_CD]),
+    test!(sites::an_incident_keeps_two_sites_with_the_same_names_apart, [KUBERNETES, FLUX, OPERATOR_FILES]),
+    test!(direct::a_flux_parent_keeps_the_suspension_until_the_later_steps_lift_it, [KUBERNETES, FLUX, OPERATOR_FILES]),
+    test!(
+        direct::an_app_of_apps_keeps_the_suspension_until_the_later_steps_lift_it,
+        [KUBERNETES, ARGO_CD, OPERATOR_FILES]
+    ),
+    test!(moved_objects::predicts_whether_flux_keeps_or_recreates_a_moved_object, [KUBERNETES, FLUX]),
+    test!(fidelity::flux_matches_the_preview, [KUBERNETES, FLUX, OPERATOR_FILES]),
+    test!(fidelity::argo_cd_client_side_matches_the_preview, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
+    test!(fidelity::argo_cd_server_side_matches_the_preview, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
+    test!(fidelity::argo_cd_self_healing_matches_the_preview, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
+    test!(verify_applied::flux::passes_only_if_flux_applied_the_commit, [KUBERNETES, FLUX, OPERATOR_FILES]),
+    test!(verify_applied::argocd::passes_only_if_argo_cd_applied_the_commit, [KUBERNETES, ARGO_CD, OPERATOR_FILES]),
+    test!(
+        controllers::flux_removes_a_manually_added_storage_and_argo_cd_keeps_it,
+        [KUBERNETES, FLUX, ARGO_CD, OPERATOR_FILES]
+    ),
 ];
 
 fn main() -> std::process::ExitCode {
-    run::run(TESTS)
+    harness::run(TESTS)
 }

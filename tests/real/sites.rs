@@ -7,32 +7,30 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::bed::Bed;
-use crate::flux::Flux;
-use crate::gitea::Repository;
-use crate::kubernetes::Kubernetes;
-use crate::operator;
-use crate::room::Room;
 use crate::support::two_sites::{CONTEXTS, SITES, files, merge_kubeconfigs, succeeded_backup};
+use crate::testbed::Testbed;
+use crate::testbed::flux::FluxControllers;
+use crate::testbed::gitea::GiteaRepo;
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::pxc_objects;
+use crate::testbed::sandbox::Sandbox;
 
-struct Site {
+struct FluxSite {
     // Dropped first, because it is a client of the API server.
-    flux: Flux,
-    kubernetes: Arc<Kubernetes>,
+    flux: FluxControllers,
+    kubernetes: Arc<ControlPlane>,
 }
 
-impl Site {
-    fn start(repository: &Repository<'_>, folder: &str) -> Option<Self> {
-        let room = Arc::new(Room::open());
-        let kubernetes = Arc::new(Kubernetes::start(&room).unwrap());
-        if !operator::defined(&kubernetes, "an_incident_keeps_two_sites_with_the_same_names_apart") {
-            return None;
-        }
-        kubernetes.namespace("shop").unwrap();
+impl FluxSite {
+    fn start(repository: &GiteaRepo<'_>, folder: &str) -> Self {
+        let sandbox = Arc::new(Sandbox::new());
+        let kubernetes = Arc::new(ControlPlane::start(&sandbox).unwrap());
+        pxc_objects::install_crds(&kubernetes);
+        kubernetes.create_namespace("shop").unwrap();
 
-        let flux = Flux::start(&room, &kubernetes).unwrap();
-        flux.follow(repository, &[folder], &json!({})).unwrap();
-        Some(Self { flux, kubernetes })
+        let flux = FluxControllers::start(&sandbox, &kubernetes).unwrap();
+        flux.deploy_folders(repository, &[folder], &json!({})).unwrap();
+        Self { flux, kubernetes }
     }
 
     fn cluster(&self) -> Value {
@@ -47,7 +45,7 @@ impl Site {
         // A Backup counts only if it is newer than the merge, and both times are in whole seconds.
         std::thread::sleep(Duration::from_secs(1));
 
-        operator::create_backup(&self.kubernetes, &succeeded_backup(&self.cluster(), storage));
+        pxc_objects::create_backup(&self.kubernetes, &succeeded_backup(&self.cluster(), storage));
     }
 
     fn delete_backup(&self, name: &str) {
@@ -55,17 +53,17 @@ impl Site {
     }
 }
 
-struct Incident<'a> {
-    bed: &'a Bed,
-    repository: &'a Repository<'a>,
-    sites: [&'a Site; 2],
+struct TwoSiteIncident<'a> {
+    testbed: &'a Testbed,
+    repository: &'a GiteaRepo<'a>,
+    sites: [&'a FluxSite; 2],
     kubeconfig: PathBuf,
 }
 
-impl Incident<'_> {
+impl TwoSiteIncident<'_> {
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> Value {
-        let mut leeward = self.bed.leeward(self.repository.folder());
+        let mut leeward = self.testbed.leeward(self.repository.folder());
         leeward.args(line.split_whitespace()).args(["--format", "json"]).env("KUBECONFIG", &self.kubeconfig);
         let output = leeward.output().unwrap();
 
@@ -84,27 +82,27 @@ impl Incident<'_> {
     fn wait_for_flux(&self) {
         let revision = self.repository.git(&["rev-parse", "main"]).unwrap();
         for site in self.sites {
-            let applied = site.flux.settle(self.repository, &revision).unwrap();
+            let applied = site.flux.reconcile(self.repository, &revision).unwrap();
             assert_eq!(applied.into_values().collect::<Vec<_>>(), [Ok(())]);
         }
     }
 }
 
-pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(bed: &Bed) {
-    let repository = bed.gitea().repository("sites").unwrap();
+pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(testbed: &Testbed) {
+    let repository = testbed.gitea().create_repository("sites").unwrap();
     repository.git(&["config", "user.name", "bot"]).unwrap();
     repository.git(&["config", "user.email", "bot@example.test"]).unwrap();
     let start = repository.push(&files(CONTEXTS), "Add two sites").unwrap();
-    let [Some(eu), Some(us)] = SITES.map(|root| Site::start(&repository, root)) else { return };
+    let [eu, us] = SITES.map(|root| FluxSite::start(&repository, root));
 
     let sites = [&eu, &us];
-    let kubeconfig = bed.folder("sites").join("kubeconfig");
+    let kubeconfig = testbed.folder("sites").join("kubeconfig");
     let kubeconfigs = sites.map(|site| std::fs::read_to_string(site.kubernetes.kubeconfig()).unwrap());
     std::fs::write(&kubeconfig, merge_kubeconfigs(kubeconfigs)).unwrap();
 
-    let incident = Incident { bed, repository: &repository, sites, kubeconfig };
+    let incident = TwoSiteIncident { testbed, repository: &repository, sites, kubeconfig };
     incident.wait_for_flux();
-    let original = sites.map(Site::backup_spec);
+    let original = sites.map(FluxSite::backup_spec);
 
     incident.merge("protect", "--storage old");
     for storage in ["new", "new-binlogs"] {
@@ -122,7 +120,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(bed: &Bed) {
 
         us.back_up_to(storage);
         incident.merge(stage, "");
-        for spec in sites.map(Site::backup_spec) {
+        for spec in sites.map(FluxSite::backup_spec) {
             assert_eq!(spec["schedule"][0]["storageName"], storage);
             assert_eq!(spec["pitr"]["storageName"], format!("{storage}-binlogs"));
             assert_eq!(spec["pitr"]["enabled"], true);
@@ -131,7 +129,7 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(bed: &Bed) {
 
     // The Backup of `us` still needs the new storage, with or without configured contexts.
     eu.delete_backup("new");
-    let without_contexts = bed.folder("sites").join("leeward.yaml");
+    let without_contexts = testbed.folder("sites").join("leeward.yaml");
     std::fs::write(&without_contexts, &files("")["leeward.yaml"]).unwrap();
     for config in ["leeward.yaml", without_contexts.to_str().unwrap()] {
         incident.run(0, &format!("plan --stage cleanup --context eu --config {config} --cluster eu:shop/db"));
@@ -140,6 +138,6 @@ pub(crate) fn an_incident_keeps_two_sites_with_the_same_names_apart(bed: &Bed) {
 
     us.delete_backup("new");
     incident.merge("cleanup", "");
-    assert_eq!(sites.map(Site::backup_spec), original);
+    assert_eq!(sites.map(FluxSite::backup_spec), original);
     assert_eq!(repository.git(&["diff", &start]).unwrap(), "");
 }

@@ -1,4 +1,4 @@
-# What Git holds before each scenario, by the name that scenarios use. NAMESPACE is put in by the test.
+# The objects that the scenarios in scenarios.yaml start from. The test sets their namespace.
 cr:
   apiVersion: pxc.percona.com/v1
   kind: PerconaXtraDBCluster

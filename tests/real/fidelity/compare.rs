@@ -1,168 +1,180 @@
-//! What was said of an object against what became of it: the effective changes laid over the object as it was must give
-//! the object as it is, fields that the server makes aside.
+//! Compares the preview of an object with the live object after the merge.
+//!
+//! Applying the preview's `effective` changes to the old object must give the new one, apart from server-managed fields.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::scenario::Scenario;
+use super::scenario::FidelityScenario;
 
-/// The most of a value that a line shows.
-const SHOWN: usize = 160;
+/// Longer values are truncated in messages.
+const MAX_VALUE_LENGTH: usize = 160;
 
 /// Live objects by namespace, kind and name.
-pub(crate) type Objects = BTreeMap<(String, String, String), Value>;
+pub(crate) type LiveObjectMap = BTreeMap<(String, String, String), Value>;
 
-/// How a prediction fared.
+/// Whether a prediction was right.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Verdict {
-    /// The object became what was said.
+pub(crate) enum Accuracy {
     Equal,
-    /// It was said that nobody knows, and why.
+    /// The preview said that it cannot predict the result, for this reason.
     CannotTell(String),
-    /// It became something else, at these paths.
+    /// The object differs from the prediction at these paths.
     Differs(Vec<String>),
 }
 
-/// One object of one scenario.
+/// The result for one object of one scenario.
 #[derive(Debug, Clone)]
-pub(crate) struct Line {
+pub(crate) struct ObjectComparison {
     /// The folder of the scenario.
     pub(crate) folder: String,
     /// Kind and name.
     pub(crate) object: String,
-    /// What was said: `change`, `create`…
+    /// The predicted action, such as `change` or `create`.
     pub(crate) action: String,
-    /// What the prediction without the API server's help was worth.
-    pub(crate) predicted: Verdict,
-    /// What the one with its dry run was worth.
-    pub(crate) verified: Verdict,
+    /// The accuracy without a dry run.
+    pub(crate) predicted: Accuracy,
+    /// The accuracy with `--dry-run server`.
+    pub(crate) with_dry_run: Accuracy,
     /// Whether the object changed at all.
     pub(crate) changed: bool,
 }
 
-/// Returns the lines of a scenario: one for each object that Git, the preview or the cluster knows.
-pub(crate) fn lines(
-    scenario: &Scenario,
+/// Returns a comparison for each object that the scenario has in Git, before or after the change.
+pub(crate) fn compare_scenario(
+    scenario: &FidelityScenario,
     previews: &BTreeMap<String, Value>,
-    verified: &BTreeMap<String, Value>,
-    (before, after): (&Objects, &Objects),
-) -> Vec<Line> {
+    with_dry_run: &BTreeMap<String, Value>,
+    before: &LiveObjectMap,
+    after: &LiveObjectMap,
+) -> Vec<ObjectComparison> {
     let objects = scenario.before.values().chain(scenario.after.values());
     let keys: BTreeSet<(String, String)> = objects
         .map(|object| {
             (object["kind"].as_str().unwrap().to_owned(), object["metadata"]["name"].as_str().unwrap().to_owned())
         })
         .collect();
-    let line = |(kind, name): (String, String)| {
+    let mut comparisons = Vec::new();
+    for (kind, name) in keys {
         let key = (scenario.namespace.clone(), kind.clone(), name.clone());
-        let was = before.get(&key);
-        let is = after.get(&key);
-        let said = find(previews, scenario, (&kind, &name));
-        Line {
+        let old = before.get(&key);
+        let actual = after.get(&key);
+        let prediction = find_prediction(previews, scenario, &kind, &name);
+        comparisons.push(ObjectComparison {
             folder: scenario.folder.clone(),
             object: format!("{kind}/{name}"),
-            action: said["action"].as_str().unwrap_or("not named").to_owned(),
-            predicted: verdict(said, was, is),
-            verified: verdict(find(verified, scenario, (&kind, &name)), was, is),
-            changed: was.map(|was| bare(was.clone())) != is.map(|is| bare(is.clone())),
-        }
-    };
-    keys.into_iter().map(line).collect()
+            action: prediction["action"].as_str().unwrap_or("not named").to_owned(),
+            predicted: rate_prediction(prediction, old, actual),
+            with_dry_run: rate_prediction(find_prediction(with_dry_run, scenario, &kind, &name), old, actual),
+            changed: old.map(|old| strip_server_fields(old.clone()))
+                != actual.map(|actual| strip_server_fields(actual.clone())),
+        });
+    }
+    comparisons
 }
 
-/// Returns what a preview says of an object.
-fn find<'a>(previews: &'a BTreeMap<String, Value>, scenario: &Scenario, (kind, name): (&str, &str)) -> &'a Value {
+/// Returns the preview's entry for an object, or null.
+fn find_prediction<'a>(
+    previews: &'a BTreeMap<String, Value>,
+    scenario: &FidelityScenario,
+    kind: &str,
+    name: &str,
+) -> &'a Value {
     let objects = previews.get(&scenario.folder).and_then(|root| root["objects"].as_array());
-    let is_it = |object: &&Value| object["id"]["kind"] == kind && object["id"]["name"] == name;
-    objects.into_iter().flatten().find(is_it).unwrap_or(&Value::Null)
+    let is_match = |object: &&Value| object["id"]["kind"] == kind && object["id"]["name"] == name;
+    objects.into_iter().flatten().find(is_match).unwrap_or(&Value::Null)
 }
 
-/// Holds what was said against what became.
-fn verdict(said: &Value, was: Option<&Value>, is: Option<&Value>) -> Verdict {
-    let action = said["action"].as_str().unwrap_or_default();
-    if said.is_null() {
-        return Verdict::Differs(vec!["the preview does not name the object".to_owned()]);
+/// Compares a prediction with the object before (`old`) and after (`actual`) the merge.
+fn rate_prediction(prediction: &Value, old: Option<&Value>, actual: Option<&Value>) -> Accuracy {
+    let action = prediction["action"].as_str().unwrap_or_default();
+    if prediction.is_null() {
+        return Accuracy::Differs(vec!["the preview does not name the object".to_owned()]);
     }
     if action == "cannot-tell" {
-        return Verdict::CannotTell(said["trouble"]["fact"].as_str().unwrap_or_default().to_owned());
+        return Accuracy::CannotTell(prediction["trouble"]["fact"].as_str().unwrap_or_default().to_owned());
     }
-    let predicted = match (action, was) {
+    let predicted = match (action, old) {
         ("delete", _) => None,
-        ("create", _) | (_, None) => Some(with_changes(json!({}), said)),
-        (_, Some(was)) => Some(with_changes(was.clone(), said)),
+        ("create", _) | (_, None) => Some(apply_changes(json!({}), prediction)),
+        (_, Some(old)) => Some(apply_changes(old.clone(), prediction)),
     };
-    let is_gone_either_way = action == "unchanged" && was.is_none() && is.is_none();
-    if is_gone_either_way {
-        return Verdict::Equal;
+    let stays_absent = action == "unchanged" && old.is_none() && actual.is_none();
+    if stays_absent {
+        return Accuracy::Equal;
     }
     let unsure: Vec<&str> =
-        said["unsure"].as_array().into_iter().flatten().filter_map(|part| part["pointer"].as_str()).collect();
+        prediction["unsure"].as_array().into_iter().flatten().filter_map(|part| part["pointer"].as_str()).collect();
     let mut paths = Vec::new();
-    let findings = said["findings"].as_array().into_iter().flatten();
+    let findings = prediction["findings"].as_array().into_iter().flatten();
     let is_new = action == "create" || findings.into_iter().any(|finding| finding["id"] == "recreates-object");
-    match (predicted.map(bare), is.cloned().map(bare)) {
+    match (predicted.map(strip_server_fields), actual.cloned().map(strip_server_fields)) {
         (None, None) => {}
-        (Some(predicted), Some(is)) => differences("", &predicted, &is, is_new, &mut paths),
+        (Some(predicted), Some(actual)) => collect_differences("", &predicted, &actual, is_new, &mut paths),
         (Some(_), None) => paths.push("the object is gone".to_owned()),
         (None, Some(_)) => paths.push("the object is there".to_owned()),
     }
-    paths.extend(unchanged_masks(said, was, is));
+    paths.extend(unchanged_masks(prediction, old, actual));
+
+    // A difference does not count as wrong if the preview marked its field as unsure.
     let is_within = |path: &String, pointer: &str| path == pointer || path.starts_with(&format!("{pointer}/"));
     let is_sure = |path: &String| !unsure.iter().any(|pointer| is_within(path, pointer));
-    let (sure, open): (Vec<String>, Vec<String>) = paths.into_iter().partition(is_sure);
-    match (sure.is_empty(), open.is_empty()) {
-        (false, _) => Verdict::Differs(sure),
-        (true, false) => Verdict::CannotTell(open.join(", ")),
-        (true, true) => Verdict::Equal,
+    let (wrong, excused): (Vec<String>, Vec<String>) = paths.into_iter().partition(is_sure);
+    if !wrong.is_empty() {
+        Accuracy::Differs(wrong)
+    } else if !excused.is_empty() {
+        Accuracy::CannotTell(excused.join(", "))
+    } else {
+        Accuracy::Equal
     }
 }
 
-/// Returns the fields that were said to change without being shown, and did not.
-fn unchanged_masks(said: &Value, was: Option<&Value>, is: Option<&Value>) -> Vec<String> {
-    let (Some(was), Some(is)) = (was, is) else { return Vec::new() };
-    let changes = said["effective"].as_array().into_iter().flatten();
+/// Returns the masked fields that were predicted to change but did not.
+fn unchanged_masks(prediction: &Value, old: Option<&Value>, actual: Option<&Value>) -> Vec<String> {
+    let (Some(old), Some(actual)) = (old, actual) else { return Vec::new() };
+    let changes = prediction["effective"].as_array().into_iter().flatten();
     let masked = changes.filter(|change| change["after"].as_str().is_some_and(|text| text.starts_with("***")));
     let pointers = masked.filter_map(|change| change["pointer"].as_str());
-    pointers.filter(|pointer| was.pointer(pointer) == is.pointer(pointer)).map(str::to_owned).collect()
+    pointers.filter(|pointer| old.pointer(pointer) == actual.pointer(pointer)).map(str::to_owned).collect()
 }
 
-/// Returns an object with the effective changes laid over it.
-fn with_changes(mut object: Value, said: &Value) -> Value {
-    for change in said["effective"].as_array().into_iter().flatten() {
+/// Applies the prediction's `effective` changes to an object.
+fn apply_changes(mut object: Value, prediction: &Value) -> Value {
+    for change in prediction["effective"].as_array().into_iter().flatten() {
         let pointer = change["pointer"].as_str().unwrap();
-        set(&mut object, pointer, change.get("after"));
+        set_pointer(&mut object, pointer, change.get("after"));
     }
     object
 }
 
-/// Sets or removes what a pointer names; maps on the way are made, and stay.
-fn set(object: &mut Value, pointer: &str, after: Option<&Value>) {
+/// Sets or removes the value at a JSON pointer. Missing parents are created, also for a removal.
+fn set_pointer(object: &mut Value, pointer: &str, after: Option<&Value>) {
     let unescaped = |part: &str| part.replace("~1", "/").replace("~0", "~");
     let parts: Vec<String> = pointer.split('/').skip(1).map(unescaped).collect();
-    let Some((last, way)) = parts.split_last() else {
+    let Some((last, parents)) = parts.split_last() else {
         *object = after.cloned().unwrap_or_default();
         return;
     };
-    let mut at = object;
-    for part in way {
-        if !at.is_object() {
-            *at = json!({});
+    let mut current = object;
+    for part in parents {
+        if !current.is_object() {
+            *current = json!({});
         }
-        at = at.as_object_mut().expect("it is one now").entry(part.clone()).or_insert(json!({}));
+        current = current.as_object_mut().unwrap().entry(part.clone()).or_insert(json!({}));
     }
-    if !at.is_object() {
-        *at = json!({});
+    if !current.is_object() {
+        *current = json!({});
     }
-    let fields = at.as_object_mut().expect("it is one now");
+    let fields = current.as_object_mut().unwrap();
     match after {
         Some(value) => drop(fields.insert(last.clone(), value.clone())),
         None => drop(fields.remove(last)),
     }
 }
 
-/// Returns an object without what the server makes and what controllers note about their own applies.
-fn bare(mut object: Value) -> Value {
+/// Removes the server-managed fields and the controllers' bookkeeping annotations.
+fn strip_server_fields(mut object: Value) -> Value {
     let fields = object.as_object_mut().expect("objects are maps");
     fields.retain(|key, _| !matches!(key.as_str(), "status" | "apiVersion" | "kind"));
     if let Some(metadata) = fields.get_mut("metadata").and_then(Value::as_object_mut) {
@@ -174,48 +186,52 @@ fn bare(mut object: Value) -> Value {
             annotations.remove("deployment.kubernetes.io/revision");
         }
     }
-    empty_removed(object)
+    remove_empty_metadata(object)
 }
 
-/// Returns an object whose empty `metadata` maps are gone: the server drops them by itself.
-fn empty_removed(mut object: Value) -> Value {
+/// Removes empty values from `metadata`, as the API server does.
+fn remove_empty_metadata(mut object: Value) -> Value {
     if let Some(metadata) = object.get_mut("metadata").and_then(Value::as_object_mut) {
         metadata.retain(|_, value| *value != json!({}) && *value != json!([]) && !value.is_null());
     }
     object
 }
 
-/// Adds the pointers where two values differ. What a server fills in by itself is only taken where the object is new.
-fn differences(at: &str, predicted: &Value, is: &Value, is_new: bool, paths: &mut Vec<String>) {
-    match (predicted, is) {
-        (Value::Object(one), Value::Object(other)) => {
-            let keys: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
+/// Appends the paths at which two values differ. A new object may have extra fields, because the server adds defaults.
+fn collect_differences(pointer: &str, predicted: &Value, actual: &Value, is_new: bool, paths: &mut Vec<String>) {
+    match (predicted, actual) {
+        (Value::Object(left), Value::Object(right)) => {
+            let keys: BTreeSet<&String> = left.keys().chain(right.keys()).collect();
             for key in keys {
-                let path = format!("{at}/{}", key.replace('~', "~0").replace('/', "~1"));
-                match (one.get(key), other.get(key)) {
-                    (Some(one), Some(other)) => differences(&path, one, other, is_new, paths),
+                let path = format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1"));
+                match (left.get(key), right.get(key)) {
+                    (Some(left), Some(right)) => collect_differences(&path, left, right, is_new, paths),
                     (None, Some(_)) if is_new => {}
-                    (one, other) => paths.push(shown(&path, one, other)),
+                    (left, right) => paths.push(format_difference(&path, left, right)),
                 }
             }
         }
-        (Value::Array(one), Value::Array(other)) if one.len() == other.len() && is_new => {
-            for (number, (one, other)) in one.iter().zip(other).enumerate() {
-                differences(&format!("{at}/{number}"), one, other, is_new, paths);
+        (Value::Array(left), Value::Array(right)) if left.len() == right.len() && is_new => {
+            for (number, (left, right)) in left.iter().zip(right).enumerate() {
+                collect_differences(&format!("{pointer}/{number}"), left, right, is_new, paths);
             }
         }
-        // What could be a secret is masked in the preview: that it changes is all it says.
+        // The preview masks possible secrets, so their values cannot be compared.
         (Value::String(text), _) if text.starts_with("***") => {}
-        (one, other) if one == other => {}
-        (one, other) => paths.push(shown(at, Some(one), Some(other))),
+        (left, right) if left == right => {}
+        (left, right) => paths.push(format_difference(pointer, Some(left), Some(right))),
     }
 }
 
-/// Returns a pointer with what was said and what is, cut short.
-fn shown(at: &str, said: Option<&Value>, is: Option<&Value>) -> String {
+/// Formats a path with its predicted and its actual value.
+fn format_difference(pointer: &str, prediction: Option<&Value>, actual: Option<&Value>) -> String {
     let text = |value: Option<&Value>| {
         let text = value.map_or_else(|| "none".to_owned(), Value::to_string);
-        if text.len() > SHOWN { format!("{}…", text.chars().take(SHOWN).collect::<String>()) } else { text }
+        if text.len() > MAX_VALUE_LENGTH {
+            format!("{}…", text.chars().take(MAX_VALUE_LENGTH).collect::<String>())
+        } else {
+            text
+        }
     };
-    format!("{at} (said {}, is {})", text(said), text(is))
+    format!("{pointer} (predicted {}, actual {})", text(prediction), text(actual))
 }

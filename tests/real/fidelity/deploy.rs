@@ -1,67 +1,82 @@
-//! A run's repository and its controller: deploys Git before, proposes and merges Git after.
+//! Puts the scenarios into a repository, lets the controller deploy them, and then proposes and merges their changes.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use super::Way;
-use super::scenario::{Scenario, is_whole, merge};
-use crate::argo::{Mode, Sync};
-use crate::bed::Bed;
-use crate::flux::Applied;
-use crate::gitea::{Repository, Tree};
+use super::ControllerMode;
+use super::scenario::{FidelityScenario, is_full_run};
+use crate::testbed::Testbed;
+use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy};
+use crate::testbed::flux::ApplyResults;
+use crate::testbed::gitea::{FileTree, GiteaRepo};
+use crate::testbed::merge_patch::merge_patch;
 
-/// What follows the repository of a run.
-pub(crate) struct Deployment<'a> {
-    /// The repository, `main` checked out until the proposal.
-    pub(crate) repository: Repository<'a>,
-    bed: &'a Bed,
-    way: Way,
+/// A repository with all scenarios, deployed by one controller.
+pub(crate) struct DeployedScenarios<'a> {
+    /// Has `main` checked out until [`Self::propose`].
+    pub(crate) repository: GiteaRepo<'a>,
+    testbed: &'a Testbed,
+    controller: ControllerMode,
 }
 
-impl<'a> Deployment<'a> {
-    /// Deploys Git before.
-    pub(crate) fn start(bed: &'a Bed, way: Way, scenarios: &[Scenario]) -> Self {
-        let spaces = scenarios.iter().map(|scenario| {
+impl<'a> DeployedScenarios<'a> {
+    /// Deploys the state before the change.
+    pub(crate) fn start(testbed: &'a Testbed, controller: ControllerMode, scenarios: &[FidelityScenario]) -> Self {
+        let namespaces = scenarios.iter().map(|scenario| {
             json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": scenario.namespace}}).to_string()
         });
-        bed.kubernetes().apply(&spaces.collect::<Vec<_>>().join("\n---\n")).unwrap();
-        let repository = bed.gitea().repository(way.name()).unwrap();
-        let deployment = Self { repository, bed, way };
-        let mut files: Tree = scenarios.iter().flat_map(|scenario| tree(scenario, &scenario.before)).collect();
+        testbed.kubernetes().apply(&namespaces.collect::<Vec<_>>().join("\n---\n")).unwrap();
+
+        let repository = testbed.gitea().create_repository(controller.name()).unwrap();
+        let deployment = Self { repository, testbed, controller };
+        let mut files: FileTree =
+            scenarios.iter().flat_map(|scenario| scenario_files(scenario, &scenario.before)).collect();
         let owners: Vec<Value> = scenarios.iter().map(|scenario| deployment.owner(scenario)).collect();
-        files.extend(
-            owners
-                .iter()
-                .zip(scenarios)
-                .map(|(owner, scenario)| (format!("owners/{}.json", scenario.folder), owner.to_string())),
-        );
-        let first = deployment.repository.push(&files, "before").unwrap();
-        match way {
-            Way::Flux => bed.flux().follow_as(&deployment.repository, &owners).unwrap(),
-            _ => bed.argo().follow_as(&owners).unwrap(),
+        for (owner, scenario) in owners.iter().zip(scenarios) {
+            files.insert(format!("owners/{}.json", scenario.folder), owner.to_string());
         }
-        let applied = deployment.settle(&first);
+        let first = deployment.repository.push(&files, "before").unwrap();
+        match controller {
+            ControllerMode::Flux => testbed.flux().deploy(&deployment.repository, &owners).unwrap(),
+            _ => testbed.argo().deploy(&owners).unwrap(),
+        }
+        let applied = deployment.reconcile(&first);
         let refused: Vec<_> = applied.iter().filter(|(_, outcome)| outcome.is_err()).collect();
-        assert!(refused.is_empty(), "Git before is refused: {refused:?}");
+        assert!(refused.is_empty(), "the initial state was not applied: {refused:?}");
         deployment
     }
 
-    /// Returns the controller's object for a scenario.
-    fn owner(&self, scenario: &Scenario) -> Value {
+    /// Returns the `Kustomization` or `Application` of a scenario.
+    fn owner(&self, scenario: &FidelityScenario) -> Value {
         let folder = scenario.folder.as_str();
-        let mut owner = match self.way {
-            Way::Flux => crate::flux::kustomization(&self.repository, folder),
-            Way::Argo => crate::argo::application(&self.repository, folder, (Mode::ClientSide, Sync::Automated)),
-            Way::ArgoServer => crate::argo::application(&self.repository, folder, (Mode::ServerSide, Sync::Automated)),
-            Way::ArgoHealing => {
-                crate::argo::application(&self.repository, folder, (Mode::ClientSide, Sync::SelfHealed))
-            }
+        let mut owner = match self.controller {
+            ControllerMode::Flux => crate::testbed::flux::kustomization(&self.repository, folder),
+            ControllerMode::Argo => crate::testbed::argocd::application(
+                &self.repository,
+                folder,
+                ArgoApplyMode::ClientSide,
+                ArgoSyncPolicy::Automated,
+            ),
+            ControllerMode::ArgoServerSide => crate::testbed::argocd::application(
+                &self.repository,
+                folder,
+                ArgoApplyMode::ServerSide,
+                ArgoSyncPolicy::Automated,
+            ),
+            ControllerMode::ArgoHealing => crate::testbed::argocd::application(
+                &self.repository,
+                folder,
+                ArgoApplyMode::ClientSide,
+                ArgoSyncPolicy::SelfHealed,
+            ),
         };
         let options = owner.pointer("/spec/syncPolicy/syncOptions").cloned().unwrap_or_default();
         if scenario.spec.is_object() {
-            merge(&mut owner["spec"], &scenario.spec);
+            merge_patch(&mut owner["spec"], &scenario.spec);
         }
+
+        // The patch replaces lists, so add the option that selects the apply mode again.
         let list = owner.pointer_mut("/spec/syncPolicy/syncOptions").and_then(Value::as_array_mut);
         if let Some(list) = list {
             list.extend(options.as_array().into_iter().flatten().cloned());
@@ -70,23 +85,23 @@ impl<'a> Deployment<'a> {
         owner
     }
 
-    /// Brings the controller to a revision and waits until it is through.
-    fn settle(&self, revision: &str) -> Applied {
-        match self.way {
-            Way::Flux => self.bed.flux().settle(&self.repository, revision).unwrap(),
-            _ => self.bed.argo().sync(&self.repository, revision).unwrap(),
+    /// Makes the controller apply a revision, and waits for it.
+    fn reconcile(&self, revision: &str) -> ApplyResults {
+        match self.controller {
+            ControllerMode::Flux => self.testbed.flux().reconcile(&self.repository, revision).unwrap(),
+            _ => self.testbed.argo().sync(&self.repository, revision).unwrap(),
         }
     }
 
-    /// Waits until a controller that heals has done so.
-    pub(crate) fn calm_down(&self) {
-        if self.way == Way::ArgoHealing {
-            self.bed.argo().healed(&self.repository).unwrap();
+    /// Waits until self-healing has undone the live edits, if it is enabled.
+    pub(crate) fn wait_for_self_healing(&self) {
+        if self.controller == ControllerMode::ArgoHealing {
+            self.testbed.argo().wait_until_healed(&self.repository).unwrap();
         }
     }
 
-    /// Pushes Git after as a branch.
-    pub(crate) fn propose(&self, scenarios: &[Scenario]) {
+    /// Pushes the changes as the branch `change`.
+    pub(crate) fn propose(&self, scenarios: &[FidelityScenario]) {
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
         self.repository.git(&["remote", "set-head", "origin", "main"]).unwrap();
         self.repository.git(&["checkout", "-q", "-b", "change"]).unwrap();
@@ -95,35 +110,35 @@ impl<'a> Deployment<'a> {
                 self.repository.git(&["rm", "-q", &format!("{}/{name}.json", scenario.folder)]).unwrap();
             }
         }
-        let files: Tree = scenarios.iter().flat_map(|scenario| tree(scenario, &scenario.after)).collect();
+        let files: FileTree = scenarios.iter().flat_map(|scenario| scenario_files(scenario, &scenario.after)).collect();
         self.repository.push(&files, "after").unwrap();
     }
 
-    /// Returns whether the controller's own difference shows something for each scenario; only asked in a long run.
-    pub(crate) fn witness(&self, scenarios: &[Scenario]) -> BTreeMap<String, bool> {
-        if self.way == Way::Flux || !is_whole() {
+    /// Returns for each folder whether `argocd app diff` shows a difference. Empty except in a full run with Argo CD.
+    pub(crate) fn argocd_diffs(&self, scenarios: &[FidelityScenario]) -> BTreeMap<String, bool> {
+        if self.controller == ControllerMode::Flux || !is_full_run() {
             return BTreeMap::new();
         }
-        let says = |scenario: &Scenario| {
-            let shown = self.bed.argo().diff(&self.repository, &scenario.folder, self.repository.folder());
-            shown.ok().map(|text| (scenario.folder.clone(), !text.trim().is_empty()))
+        let has_diff = |scenario: &FidelityScenario| {
+            let diff = self.testbed.argo().diff(&self.repository, &scenario.folder, self.repository.folder());
+            diff.ok().map(|text| (scenario.folder.clone(), !text.trim().is_empty()))
         };
-        scenarios.iter().filter_map(says).collect()
+        scenarios.iter().filter_map(has_diff).collect()
     }
 
-    /// Merges the proposal and waits until the controller is through with it.
-    pub(crate) fn merge(&self) -> Applied {
+    /// Merges the branch and waits until the controller has applied it.
+    pub(crate) fn merge(&self) -> ApplyResults {
         self.repository.merge("change", "after").unwrap();
         self.repository.git(&["fetch", "-q", "origin"]).unwrap();
         let merged = self.repository.git(&["rev-parse", "origin/main"]).unwrap();
-        self.settle(&merged)
+        self.reconcile(&merged)
     }
 }
 
 /// Returns the files of a scenario's folder.
-fn tree(scenario: &Scenario, objects: &BTreeMap<String, Value>) -> Tree {
+fn scenario_files(scenario: &FidelityScenario, objects: &BTreeMap<String, Value>) -> FileTree {
     let folder = &scenario.folder;
-    let mut files: Tree =
+    let mut files: FileTree =
         objects.iter().map(|(name, object)| (format!("{folder}/{name}.json"), object.to_string())).collect();
     let resources: Vec<String> = objects.keys().map(|name| format!("{name}.json")).collect();
     files.insert(format!("{folder}/kustomization.yaml"), json!({"resources": resources}).to_string());

@@ -1,38 +1,39 @@
-//! What people and other controllers do to the live cluster, by `kubectl` under their names.
+//! Performs the `live` edits of a scenario with `kubectl`, under the field manager that each edit names.
 
 use serde_json::{Value, json};
 
-use super::Way;
-use super::scenario::Scenario;
-use crate::bed::Bed;
+use super::ControllerMode;
+use super::scenario::FidelityScenario;
+use crate::testbed::Testbed;
 
-/// Does everything that a scenario says.
-pub(crate) fn all(bed: &Bed, way: Way, scenario: &Scenario) {
+pub(crate) fn apply_edits(testbed: &Testbed, controller: ControllerMode, scenario: &FidelityScenario) {
     for edit in &scenario.edits {
-        // Server-side apply keeps no last-applied annotation to take away.
-        one(bed, scenario, edit).map_err(|why| format!("{} ({}): {why}", scenario.name, way.name())).unwrap();
+        apply_edit(testbed, scenario, edit)
+            .map_err(|error| format!("{} ({}): {error}", scenario.name, controller.name()))
+            .unwrap();
     }
 }
 
-/// Does one thing.
-fn one(bed: &Bed, scenario: &Scenario, edit: &Value) -> Result<(), String> {
-    let cluster = bed.kubernetes();
+/// Performs one edit: `do` is the operation, `on` the object, and `as` the field manager.
+fn apply_edit(testbed: &Testbed, scenario: &FidelityScenario, edit: &Value) -> Result<(), String> {
+    let cluster = testbed.kubernetes();
     let text = |key: &str| edit[key].as_str().unwrap_or_default();
     let target = scenario.before.get(text("on"));
-    let name = target.map(|object| format!("{}/{}", kind(object), object["metadata"]["name"].as_str().unwrap()));
+    let name =
+        target.map(|object| format!("{}/{}", qualified_kind(object), object["metadata"]["name"].as_str().unwrap()));
     let name = name.unwrap_or_default();
     let manager = format!("--field-manager={}", text("as"));
-    let place = ["-n", scenario.namespace.as_str()];
+    let namespace_args = ["-n", scenario.namespace.as_str()];
     match text("do") {
         "merge" | "json" | "strategic" => {
             let body = edit["body"].to_string();
-            let form = format!("--type={}", text("do"));
-            let mut args = vec!["patch", &name, &form, &manager, "-p", &body];
+            let patch_type = format!("--type={}", text("do"));
+            let mut args = vec!["patch", &name, &patch_type, &manager, "-p", &body];
             let subresource = format!("--subresource={}", text("subresource"));
             if edit.get("subresource").is_some() {
                 args.push(&subresource);
             }
-            cluster.kubectl(&[&args[..], &place].concat()).map(drop)
+            cluster.kubectl(&[&args[..], &namespace_args].concat()).map(drop)
         }
         "apply" => {
             let mut body = edit["body"].clone();
@@ -42,26 +43,35 @@ fn one(bed: &Bed, scenario: &Scenario, edit: &Value) -> Result<(), String> {
             body["metadata"]["name"] = target["metadata"]["name"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
             cluster
-                .feed(&["apply", "--server-side", "--force-conflicts", &manager, "-f", "-"], &body.to_string())
+                .kubectl_with_input(
+                    &["apply", "--server-side", "--force-conflicts", &manager, "-f", "-"],
+                    &body.to_string(),
+                )
                 .map(drop)
         }
         "create" => {
             let mut body = edit["body"].clone();
             body["metadata"]["namespace"] = json!(scenario.namespace);
-            cluster.feed(&["create", &manager, "-f", "-"], &body.to_string()).map(drop)
+            cluster.kubectl_with_input(&["create", &manager, "-f", "-"], &body.to_string()).map(drop)
         }
-        "delete" => cluster.kubectl(&[&["delete", &name][..], &place].concat()).map(drop),
-        "own" => own(bed, scenario, (&name, &manager), text("owner")),
-        other => Err(format!("nobody knows how to `{other}`")),
+        "delete" => cluster.kubectl(&[&["delete", &name][..], &namespace_args].concat()).map(drop),
+        "own" => set_owner(testbed, scenario, &name, &manager, text("owner")),
+        other => Err(format!("unknown operation `{other}`")),
     }
 }
 
-/// Makes one object the owner of another.
-fn own(bed: &Bed, scenario: &Scenario, (name, manager): (&str, &str), owner: &str) -> Result<(), String> {
-    let cluster = bed.kubernetes();
+/// Gives the object `name` an owner reference to `owner`.
+fn set_owner(
+    testbed: &Testbed,
+    scenario: &FidelityScenario,
+    name: &str,
+    manager: &str,
+    owner: &str,
+) -> Result<(), String> {
+    let cluster = testbed.kubernetes();
     let owner = &scenario.before[owner];
     let owner_name = owner["metadata"]["name"].as_str().unwrap();
-    let live = cluster.get(&[&kind(owner), owner_name, "-n", &scenario.namespace])?;
+    let live = cluster.get(&[&qualified_kind(owner), owner_name, "-n", &scenario.namespace])?;
     let reference = json!({
         "apiVersion": owner["apiVersion"], "kind": owner["kind"], "name": owner_name, "uid": live["metadata"]["uid"],
     });
@@ -69,8 +79,8 @@ fn own(bed: &Bed, scenario: &Scenario, (name, manager): (&str, &str), owner: &st
     cluster.kubectl(&["patch", name, "--type=merge", manager, "-p", &body, "-n", &scenario.namespace]).map(drop)
 }
 
-/// Returns the kind of an object as `kubectl` takes it.
-fn kind(object: &Value) -> String {
+/// Returns `KIND.VERSION.GROUP`, as `kubectl` accepts it.
+fn qualified_kind(object: &Value) -> String {
     let version = object["apiVersion"].as_str().unwrap();
     let kind = object["kind"].as_str().unwrap();
     match version.split_once('/') {

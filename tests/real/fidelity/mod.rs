@@ -1,8 +1,8 @@
-//! Fidelity: what `preview` says before a merge, held against what the real controller then did, object by object, over a
-//! table of what people and other controllers do to a live cluster (`bases.yaml`, `scenarios.yaml`).
+//! Compares the predictions of `preview` with what the real Flux and Argo CD do after the merge.
 //!
-//! One repository a controller, one folder a scenario: all are applied, edited, previewed, merged and compared at once.
-//! CI takes some of the table; `LEEWARD_FIDELITY=all` takes all of it and prints a line for each.
+//! Each scenario in `scenarios.yaml` starts from objects in `bases.yaml`, edits them in the live cluster, and changes them
+//! in Git. A scenario is one folder of a shared repository, so each step handles all scenarios at once.
+//! By default one scenario of each class runs. `LEEWARD_FIDELITY=all` runs and prints all of them.
 
 mod compare;
 mod deploy;
@@ -14,108 +14,109 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::bed::Bed;
-use crate::operator;
-use compare::{Line, Objects};
-use deploy::Deployment;
-use scenario::{Scenario, scenarios};
-pub(crate) use scenario::{is_whole, merge};
+use crate::testbed::Testbed;
+use crate::testbed::pxc_objects;
+use compare::{LiveObjectMap, ObjectComparison};
+use deploy::DeployedScenarios;
+pub(crate) use scenario::is_full_run;
+use scenario::{FidelityScenario, scenarios};
 
-/// How Git is applied in one run of the table.
+/// The controller and apply mode under test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Way {
-    /// Flux.
+pub(crate) enum ControllerMode {
     Flux,
     /// Argo CD, client-side.
     Argo,
     /// Argo CD, server-side.
-    ArgoServer,
-    /// Argo CD, client-side, healing by itself.
+    ArgoServerSide,
+    /// Argo CD, client-side, with self-healing.
     ArgoHealing,
 }
 
-impl Way {
-    /// Returns the name that the preview and the table use.
-    pub(crate) fn engine(self) -> &'static str {
+impl ControllerMode {
+    /// Returns the name that `preview --controller` and `scenarios.yaml` use.
+    pub(crate) fn controller_id(self) -> &'static str {
         match self {
             Self::Flux => "flux",
             Self::Argo | Self::ArgoHealing => "argocd",
-            Self::ArgoServer => "argocd-ssa",
+            Self::ArgoServerSide => "argocd-ssa",
         }
     }
 
-    /// Returns the name of the repository and of the namespaces.
+    /// Returns the name of the repository, which is also the prefix of the namespaces.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Self::Flux => "flux-table",
             Self::Argo => "argo-table",
-            Self::ArgoServer => "argo-server-table",
+            Self::ArgoServerSide => "argo-server-table",
             Self::ArgoHealing => "argo-heal-table",
         }
     }
 }
 
-pub(crate) fn flux_does_what_the_preview_says(bed: &Bed) {
-    run(bed, Way::Flux);
+pub(crate) fn flux_matches_the_preview(testbed: &Testbed) {
+    run(testbed, ControllerMode::Flux);
 }
 
-pub(crate) fn argo_cd_does_what_the_preview_says(bed: &Bed) {
-    run(bed, Way::Argo);
+pub(crate) fn argo_cd_client_side_matches_the_preview(testbed: &Testbed) {
+    run(testbed, ControllerMode::Argo);
 }
 
-pub(crate) fn argo_cd_applying_on_the_server_does_what_the_preview_says(bed: &Bed) {
-    run(bed, Way::ArgoServer);
+pub(crate) fn argo_cd_server_side_matches_the_preview(testbed: &Testbed) {
+    run(testbed, ControllerMode::ArgoServerSide);
 }
 
-pub(crate) fn argo_cd_that_heals_does_what_the_preview_says(bed: &Bed) {
-    run(bed, Way::ArgoHealing);
+pub(crate) fn argo_cd_self_healing_matches_the_preview(testbed: &Testbed) {
+    run(testbed, ControllerMode::ArgoHealing);
 }
 
-/// Runs the table against one controller.
-fn run(bed: &Bed, way: Way) {
-    if !operator::defined(bed.kubernetes(), way.name()) {
-        return;
-    }
-    let scenarios = scenarios(way);
-    let deployment = Deployment::start(bed, way, &scenarios);
+/// Runs the scenarios with one controller.
+fn run(testbed: &Testbed, controller: ControllerMode) {
+    pxc_objects::install_crds(testbed.kubernetes());
+
+    let scenarios = scenarios(controller);
+    let deployment = DeployedScenarios::start(testbed, controller, &scenarios);
     for scenario in &scenarios {
-        edit::all(bed, way, scenario);
+        edit::apply_edits(testbed, controller, scenario);
     }
-    deployment.calm_down();
+    deployment.wait_for_self_healing();
+
     deployment.propose(&scenarios);
-    let before = live(bed, &scenarios);
-    let previews = preview(bed, &deployment, &[]);
-    let verified = preview(bed, &deployment, &["--dry-run", "server"]);
-    let witness = deployment.witness(&scenarios);
+    let before = read_live_objects(testbed, &scenarios);
+    let previews = preview(testbed, &deployment, &[]);
+    let with_dry_run = preview(testbed, &deployment, &["--dry-run", "server"]);
+    let argocd_diffs = deployment.argocd_diffs(&scenarios);
+
     let outcomes = deployment.merge();
-    let after = live(bed, &scenarios);
-    let lines: Vec<Line> = scenarios
+    let after = read_live_objects(testbed, &scenarios);
+    let comparisons: Vec<ObjectComparison> = scenarios
         .iter()
-        .flat_map(|scenario| compare::lines(scenario, &previews, &verified, (&before, &after)))
+        .flat_map(|scenario| compare::compare_scenario(scenario, &previews, &with_dry_run, &before, &after))
         .collect();
-    table::print(way, &scenarios, &lines, &outcomes, &witness);
-    table::judge(&lines);
+    table::print(controller, &scenarios, &comparisons, &outcomes, &argocd_diffs);
+    table::assert_accurate(&comparisons);
 }
 
-/// Returns what the built program says of each root, by its path.
-fn preview(bed: &Bed, deployment: &Deployment<'_>, more: &[&str]) -> BTreeMap<String, Value> {
-    let mut leeward = bed.leeward(deployment.repository.folder());
-    leeward.args(["preview", "--head", "change", "--format", "json", "--secrets", "keyed-digest"]).args(more);
+/// Runs `leeward preview` and returns the report of each root, by path.
+fn preview(testbed: &Testbed, deployment: &DeployedScenarios<'_>, extra_args: &[&str]) -> BTreeMap<String, Value> {
+    let mut leeward = testbed.leeward(deployment.repository.folder());
+    leeward.args(["preview", "--head", "change", "--format", "json", "--secrets", "keyed-digest"]).args(extra_args);
     let output = leeward.output().unwrap();
-    let text = String::from_utf8_lossy(&output.stdout);
-    let said = String::from_utf8_lossy(&output.stderr);
-    assert!(matches!(output.status.code(), Some(1 | 4)), "{}\n{text}\n{said}", output.status);
-    assert!(!text.contains("canary") && !said.contains("canary"), "a secret is shown");
-    let answer: Value = serde_json::from_str(&text).map_err(|error| format!("{error}: {text}{said}")).unwrap();
-    let roots = answer["roots"].as_array().unwrap().iter();
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(matches!(output.status.code(), Some(1 | 4)), "{}\n{stdout}\n{stderr}", output.status);
+    assert!(!stdout.contains("canary") && !stderr.contains("canary"), "a secret is shown");
+
+    let report: Value = serde_json::from_str(&stdout).map_err(|error| format!("{error}: {stdout}{stderr}")).unwrap();
+    let roots = report["roots"].as_array().unwrap().iter();
     roots.map(|root| (root["path"].as_str().unwrap().to_owned(), root.clone())).collect()
 }
 
-/// Returns the objects of every scenario as the cluster has them.
-fn live(bed: &Bed, scenarios: &[Scenario]) -> Objects {
+/// Reads the live objects of all scenarios.
+fn read_live_objects(testbed: &Testbed, scenarios: &[FidelityScenario]) -> LiveObjectMap {
     let kinds = "pxc,configmap,pvc,service,deployment,secret,role,cronjob,pdb";
-    let list = bed.kubernetes().get(&[kinds, "--all-namespaces"]).unwrap();
-    let mut objects = Objects::new();
+    let list = testbed.kubernetes().get(&[kinds, "--all-namespaces"]).unwrap();
+    let mut objects = LiveObjectMap::new();
     for item in list["items"].as_array().unwrap() {
         let text = |pointer: &str| item.pointer(pointer).and_then(Value::as_str).unwrap_or_default().to_owned();
         let namespace = text("/metadata/namespace");

@@ -1,17 +1,17 @@
-//! The table as data: what Git holds before, what is done to the live cluster, what Git holds after.
+//! Loads `scenarios.yaml`. A scenario has the objects in Git before a change, edits of the live cluster, and the change.
 
 use std::collections::BTreeMap;
 
 use leeward::model::yaml;
 use serde_json::{Value, json};
 
-use super::Way;
+use super::ControllerMode;
+use crate::testbed::merge_patch::merge_patch;
 
 /// The objects that scenarios start from.
 const BASES: &str = include_str!("bases.yaml");
-/// The scenarios.
 const SCENARIOS: &str = include_str!("scenarios.yaml");
-/// What the table is about; CI takes one scenario for each.
+/// The classes of scenarios. The default run has exactly one scenario of each.
 const CLASSES: [&str; 14] = [
     "a Secret",
     "a key of Git edited by hand",
@@ -29,93 +29,74 @@ const CLASSES: [&str; 14] = [
     "what cannot be changed",
 ];
 
-/// One line of the table, in a namespace of its own.
+/// One entry of `scenarios.yaml`, placed in its own namespace.
 #[derive(Debug, Clone)]
-pub(crate) struct Scenario {
-    /// What it is about.
+pub(crate) struct FidelityScenario {
     pub(crate) name: String,
     /// The folder in Git.
     pub(crate) folder: String,
-    /// The namespace.
     pub(crate) namespace: String,
-    /// Git before, by the name of the base.
+    /// The objects in Git before the change, by their key in `bases.yaml`.
     pub(crate) before: BTreeMap<String, Value>,
-    /// Git after.
+    /// The objects in Git after the change.
     pub(crate) after: BTreeMap<String, Value>,
-    /// What is done to the live cluster.
+    /// The edits of the live cluster.
     pub(crate) edits: Vec<Value>,
-    /// What is laid over the `spec` of the controller's object.
+    /// A patch for the `spec` of the `Kustomization` or `Application`.
     pub(crate) spec: Value,
 }
 
-/// Returns the scenarios of a controller: some of them, or all where the environment asks for it.
-pub(crate) fn scenarios(way: Way) -> Vec<Scenario> {
+/// Returns the scenarios to run with a controller.
+pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
     let bases = yaml::documents(BASES).unwrap().remove(0);
-    let all = yaml::documents(SCENARIOS).unwrap().remove(0);
-    let all = all.as_array().unwrap().iter().enumerate();
-    let fits = |(_, value): &(usize, &Value)| match value.get("only").and_then(Value::as_array) {
-        Some(only) => only.iter().any(|engine| engine == way.engine()),
+    let entries = yaml::documents(SCENARIOS).unwrap().remove(0);
+    let entries = entries.as_array().unwrap().iter().enumerate();
+    let applies = |(_, value): &(usize, &Value)| match value.get("only").and_then(Value::as_array) {
+        Some(only) => only.iter().any(|engine| engine == controller.controller_id()),
         None => true,
     };
-    let all: Vec<(usize, &Value)> = all.filter(fits).collect();
-    let mut classes: Vec<&str> = all.iter().filter_map(|(_, value)| value.get("class")?.as_str()).collect();
+    let entries: Vec<(usize, &Value)> = entries.filter(applies).collect();
+
+    let mut classes: Vec<&str> = entries.iter().filter_map(|(_, value)| value.get("class")?.as_str()).collect();
     classes.sort_unstable();
-    assert_eq!(classes, CLASSES, "a class of the table has no scenario for {}, or several", way.name());
-    let is_taken = |value: &Value| is_whole() || value.get("class").is_some();
-    let taken = all.into_iter().filter(|(_, value)| is_taken(value));
-    taken.map(|(number, value)| scenario(way, number, value, &bases)).collect()
+    assert_eq!(classes, CLASSES, "a class of the table has no scenario for {}, or several", controller.name());
+
+    let is_selected = |value: &Value| is_full_run() || value.get("class").is_some();
+    let selected = entries.into_iter().filter(|(_, value)| is_selected(value));
+    selected.map(|(number, value)| parse_scenario(controller, number, value, &bases)).collect()
 }
 
-/// Returns whether the whole table is asked for.
-#[expect(clippy::disallowed_methods, reason = "a long run is asked for by the environment")]
-pub(crate) fn is_whole() -> bool {
+/// Returns whether `LEEWARD_FIDELITY=all` is set.
+#[expect(clippy::disallowed_methods, reason = "the environment selects a long run")]
+pub(crate) fn is_full_run() -> bool {
     std::env::var_os("LEEWARD_FIDELITY").is_some_and(|value| value == "all")
 }
 
-/// Returns one scenario.
-fn scenario(way: Way, number: usize, value: &Value, bases: &Value) -> Scenario {
-    let namespace = format!("{}-{number:02}", way.name());
-    let placed = |mut object: Value| {
+fn parse_scenario(controller: ControllerMode, number: usize, value: &Value, bases: &Value) -> FidelityScenario {
+    let namespace = format!("{}-{number:02}", controller.name());
+    let in_namespace = |mut object: Value| {
         object["metadata"]["namespace"] = json!(namespace);
         object
     };
     let names = value["objects"].as_array().unwrap().iter().map(|name| name.as_str().unwrap());
-    let before: BTreeMap<String, Value> = names.map(|name| (name.to_owned(), placed(bases[name].clone()))).collect();
+    let before: BTreeMap<String, Value> =
+        names.map(|name| (name.to_owned(), in_namespace(bases[name].clone()))).collect();
     let mut after = before.clone();
     for (name, change) in value["git"].as_object().unwrap() {
         match (after.get_mut(name), change) {
             (_, Value::Null) => drop(after.remove(name)),
-            (Some(object), change) => merge(object, change),
-            (None, change) => drop(after.insert(name.clone(), placed(change.clone()))),
+            (Some(object), change) => merge_patch(object, change),
+            (None, change) => drop(after.insert(name.clone(), in_namespace(change.clone()))),
         }
     }
-    let over = if way == Way::Flux { "flux" } else { "argocd" };
-    Scenario {
+    let patch_key = if controller == ControllerMode::Flux { "flux" } else { "argocd" };
+    FidelityScenario {
         name: value["name"].as_str().unwrap().to_owned(),
         folder: format!("s{number:02}"),
         namespace,
         before,
         after,
         edits: value["live"].as_array().cloned().unwrap_or_default(),
-        spec: value[over].clone(),
-    }
-}
-
-/// Merges as RFC 7386 says.
-pub(crate) fn merge(into: &mut Value, change: &Value) {
-    let Value::Object(changes) = change else {
-        *into = change.clone();
-        return;
-    };
-    if !into.is_object() {
-        *into = json!({});
-    }
-    let fields = into.as_object_mut().expect("it is one now");
-    for (key, change) in changes {
-        if change.is_null() {
-            fields.remove(key);
-        } else {
-            merge(fields.entry(key.clone()).or_insert(Value::Null), change);
-        }
+        spec: value[patch_key].clone(),
     }
 }

@@ -1,8 +1,11 @@
-# What somebody did to the live cluster, and what a merged change asks for. `objects` names the bases; `live` is done to
-# the cluster in order, `git` is what the change does to the bases, as RFC 7386 merges (`null` removes; an object set to
-# `null` is removed, an unknown one is new). `only` names the controllers for which it makes sense, `flux` and `argocd` are
-# merged into the `spec` of the Kustomization or Application. CI takes those with a `class`, one for each that the
-# table is about.
+# The scenarios of the fidelity tests. Each one edits the live cluster and then merges a change in Git.
+#
+# objects       The keys of the objects in bases.yaml that are deployed first.
+# live          Edits of the live cluster, in order: `do` is the operation, `as` the field manager, `on` the object.
+# git           The change, as a JSON Merge Patch for each object. `null` removes an object, and a new key adds one.
+# only          The controllers that the scenario applies to. The default is all.
+# flux, argocd  A patch for the `spec` of the Kustomization or Application.
+# class         Includes the scenario in the default run, which has one scenario of each class.
 - {name: nothing was edited, objects: [cr], git: {cr: {spec: {backup: {pitr: {enabled: false}}}}}}
 - {name: nothing was edited and a storage comes, objects: [cr], git: {cr: {spec: {backup: {storages: {minio-b: {type: s3, s3: {bucket: dr, credentialsSecret: minio-b, endpointUrl: "https://minio.b.example:9000"}}}}}}}}
 - {name: the schedules move under new names, objects: [cr], git: {cr: {spec: {backup: {schedule: [{name: daily-minio-a-1122, schedule: "0 3 * * *", retention: {type: count, count: 7, deleteFromStorage: true}, storageName: minio-a}, {name: weekly, schedule: "0 3 * * 6", retention: {type: count, count: 4, deleteFromStorage: true}, storageName: minio-a}]}}}}}

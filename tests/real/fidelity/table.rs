@@ -1,99 +1,117 @@
-//! The printed table of a run, and what makes it fail.
+//! Prints how accurate the previews were, and fails the test if one was wrong.
 
 use std::collections::BTreeMap;
 
-use super::Way;
-use super::compare::{Line, Verdict};
-use super::scenario::{Scenario, is_whole};
-use crate::flux::Applied;
+use super::ControllerMode;
+use super::compare::{Accuracy, ObjectComparison};
+use super::scenario::{FidelityScenario, is_full_run};
+use crate::testbed::flux::ApplyResults;
 
-/// Prints the figures of a run, a line for each scenario where all are run, and every object that became something else.
-#[expect(clippy::print_stdout, reason = "the table is what the run is for")]
+/// Prints the totals, and each scenario with an inexact prediction. A full run prints all scenarios.
+#[expect(clippy::print_stdout, reason = "the docs quote these figures")]
 pub(crate) fn print(
-    way: Way,
-    scenarios: &[Scenario],
-    lines: &[Line],
-    outcomes: &Applied,
-    witness: &BTreeMap<String, bool>,
+    controller: ControllerMode,
+    scenarios: &[FidelityScenario],
+    comparisons: &[ObjectComparison],
+    outcomes: &ApplyResults,
+    argocd_diffs: &BTreeMap<String, bool>,
 ) {
-    let count = |is: &dyn Fn(&Verdict) -> bool| lines.iter().filter(|line| is(&line.predicted)).count();
-    let equal = count(&|verdict| *verdict == Verdict::Equal);
-    let open = count(&|verdict| matches!(verdict, Verdict::CannotTell(_)));
-    let name = way.name();
+    let count = |matches: &dyn Fn(&Accuracy) -> bool| {
+        comparisons.iter().filter(|comparison| matches(&comparison.predicted)).count()
+    };
+    let equal = count(&|verdict| *verdict == Accuracy::Equal);
+    let unknown = count(&|verdict| matches!(verdict, Accuracy::CannotTell(_)));
+    let name = controller.name();
     println!(
-        "{name}: {} scenarios, {} objects: {equal} became what was said, {open} cannot be told, {} became something else",
+        "{name}: {} scenarios, {} objects: {equal} as predicted, {unknown} not predictable, {} wrong",
         scenarios.len(),
-        lines.len(),
-        lines.len() - equal - open,
+        comparisons.len(),
+        comparisons.len() - equal - unknown,
     );
     for scenario in scenarios {
-        let own: Vec<&Line> = lines.iter().filter(|line| line.folder == scenario.folder).collect();
-        let is_odd = own.iter().any(|line| line.predicted != Verdict::Equal || line.verified != Verdict::Equal);
-        if is_odd || is_whole() {
-            println!("{name} {} {}: {}", scenario.folder, scenario.name, refusal(outcomes, scenario));
-            for line in own {
-                println!("    {}", shown(line));
+        let objects: Vec<&ObjectComparison> =
+            comparisons.iter().filter(|comparison| comparison.folder == scenario.folder).collect();
+        let is_inexact = objects
+            .iter()
+            .any(|comparison| comparison.predicted != Accuracy::Equal || comparison.with_dry_run != Accuracy::Equal);
+        if is_inexact || is_full_run() {
+            println!("{name} {} {}: {}", scenario.folder, scenario.name, describe_outcome(outcomes, scenario));
+            for comparison in objects {
+                println!("    {}", format_comparison(comparison));
             }
         }
     }
-    print_witness(name, scenarios, lines, witness);
+    print_argocd_disagreements(name, scenarios, comparisons, argocd_diffs);
 }
 
-/// Returns what the controller says of a scenario.
-fn refusal(outcomes: &Applied, scenario: &Scenario) -> String {
+/// Describes whether the controller applied a scenario.
+fn describe_outcome(outcomes: &ApplyResults, scenario: &FidelityScenario) -> String {
     match outcomes.get(&scenario.folder) {
-        Some(Err(why)) => format!("refused by the controller: {}", why.lines().next().unwrap_or_default()),
+        Some(Err(reason)) => format!("refused by the controller: {}", reason.lines().next().unwrap_or_default()),
         _ => "applied".to_owned(),
     }
 }
 
-/// Returns a line of the table.
-fn shown(line: &Line) -> String {
-    let word = |verdict: &Verdict| match verdict {
-        Verdict::Equal => "equal".to_owned(),
-        Verdict::CannotTell(why) => format!("cannot tell ({why})"),
-        Verdict::Differs(paths) => format!("DIFFERS at {}", paths.join(", ")),
+fn format_comparison(comparison: &ObjectComparison) -> String {
+    let describe = |verdict: &Accuracy| match verdict {
+        Accuracy::Equal => "equal".to_owned(),
+        Accuracy::CannotTell(reason) => format!("cannot tell ({reason})"),
+        Accuracy::Differs(paths) => format!("DIFFERS at {}", paths.join(", ")),
     };
-    let predicted = word(&line.predicted);
-    let verified = word(&line.verified);
-    if predicted == verified {
-        format!("{} {}: {predicted}", line.object, line.action)
+    let predicted = describe(&comparison.predicted);
+    let with_dry_run = describe(&comparison.with_dry_run);
+    if predicted == with_dry_run {
+        format!("{} {}: {predicted}", comparison.object, comparison.action)
     } else {
-        format!("{} {}: {predicted}; with a dry run {verified}", line.object, line.action)
+        format!("{} {}: {predicted}; with a dry run {with_dry_run}", comparison.object, comparison.action)
     }
 }
 
-/// Prints where the controller's own difference, leeward and what happened are not of one mind.
-#[expect(clippy::print_stdout, reason = "the table is what the run is for")]
-fn print_witness(name: &str, scenarios: &[Scenario], lines: &[Line], witness: &BTreeMap<String, bool>) {
+/// Prints the scenarios in which `argocd app diff` or leeward was wrong about whether anything changes.
+#[expect(clippy::print_stdout, reason = "the docs quote these figures")]
+fn print_argocd_disagreements(
+    name: &str,
+    scenarios: &[FidelityScenario],
+    comparisons: &[ObjectComparison],
+    argocd_diffs: &BTreeMap<String, bool>,
+) {
     for scenario in scenarios {
-        let Some(says) = witness.get(&scenario.folder) else { continue };
-        let own = || lines.iter().filter(|line| line.folder == scenario.folder);
-        let changed = own().any(|line| line.changed);
-        let ours = own().any(|line| !matches!(line.action.as_str(), "unchanged"));
-        if *says != changed || ours != changed {
+        let Some(argocd_predicts) = argocd_diffs.get(&scenario.folder) else { continue };
+        let objects = || comparisons.iter().filter(|comparison| comparison.folder == scenario.folder);
+        let changed = objects().any(|comparison| comparison.changed);
+        let leeward_predicts = objects().any(|comparison| !matches!(comparison.action.as_str(), "unchanged"));
+        if *argocd_predicts != changed || leeward_predicts != changed {
             println!(
-                "{name} {} {}: changed {changed}, `argocd app diff` says {says}, leeward says {ours}",
+                "{name} {} {}: changed {changed}, `argocd app diff` says {argocd_predicts}, leeward says {leeward_predicts}",
                 scenario.folder, scenario.name
             );
         }
     }
 }
 
-/// Fails where an object became something else than was said, or too few could be told.
-pub(crate) fn judge(lines: &[Line]) {
-    let wrong: Vec<String> = lines
+/// Asserts that no prediction was wrong, and that less than 5% of the objects were not predictable.
+pub(crate) fn assert_accurate(comparisons: &[ObjectComparison]) {
+    let wrong: Vec<String> = comparisons
         .iter()
-        .filter(|line| [&line.predicted, &line.verified].iter().any(|verdict| matches!(verdict, Verdict::Differs(_))))
-        .map(|line| format!("{} {}", line.folder, shown(line)))
+        .filter(|comparison| {
+            [&comparison.predicted, &comparison.with_dry_run]
+                .iter()
+                .any(|verdict| matches!(verdict, Accuracy::Differs(_)))
+        })
+        .map(|comparison| format!("{} {}", comparison.folder, format_comparison(comparison)))
         .collect();
     assert!(
         wrong.is_empty(),
-        "{} of {} objects became something else:\n{}",
+        "{} of {} objects differ from the prediction:\n{}",
         wrong.len(),
-        lines.len(),
+        comparisons.len(),
         wrong.join("\n")
     );
-    let open = lines.iter().filter(|line| matches!(line.predicted, Verdict::CannotTell(_))).count();
-    assert!(open * 20 < lines.len().max(20), "{open} of {} objects cannot be told", lines.len());
+    let unknown =
+        comparisons.iter().filter(|comparison| matches!(comparison.predicted, Accuracy::CannotTell(_))).count();
+    assert!(
+        unknown * 20 < comparisons.len().max(20),
+        "{unknown} of {} objects were not predictable",
+        comparisons.len()
+    );
 }

@@ -1,4 +1,4 @@
-# Definitions of the kinds that are not the operator's: any fields.
+# CRDs for Flux, Argo CD and the secret controllers. They accept any fields.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

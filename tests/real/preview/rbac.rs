@@ -1,4 +1,4 @@
-//! The rights that `overlays/rbac` grants: with exactly them it works, with one less it says which.
+//! Checks that `overlays/rbac` grants enough permissions for `preview`, and that `preview` names each missing one.
 
 use std::path::Path;
 use std::time::Duration;
@@ -6,20 +6,18 @@ use std::time::Duration;
 use leeward::model::yaml;
 use serde_json::{Value, json};
 
-use super::change::{Change, root};
-use super::stage::{Said, Stage, becomes};
-use crate::bed::Bed;
-use crate::operator;
-use crate::room::until;
+use super::environment::{PreviewEnv, PreviewOutput, assert_eventually};
+use super::repository::{ChangeRepo, kustomization_files};
+use crate::testbed::Testbed;
+use crate::testbed::pxc_objects;
+use crate::testbed::wait::wait_until;
 
-/// The rights to read.
-const READ: &str = include_str!("../../../overlays/rbac/read-only.yaml");
-/// The rights to ask for dry runs.
-const DRY_RUN: &str = include_str!("../../../overlays/rbac/dry-run.yaml");
+const READ_ONLY_RBAC: &str = include_str!("../../../overlays/rbac/read-only.yaml");
+const DRY_RUN_RBAC: &str = include_str!("../../../overlays/rbac/dry-run.yaml");
 
-/// Who may do what the files say.
+/// The service account in those manifests.
 const ACCOUNT: &str = "system:serviceaccount:ci:leeward-preview";
-/// The kinds of the change, in the order of the answer, and their resources.
+/// The changed kinds in the order of the report, each with its resource name.
 const KINDS: [(&str, &str); 5] = [
     ("SealedSecret", "sealedsecrets.bitnami.com"),
     ("ExternalSecret", "externalsecrets.external-secrets.io"),
@@ -27,41 +25,44 @@ const KINDS: [(&str, &str); 5] = [
     ("PerconaXtraDBCluster", "perconaxtradbclusters.pxc.percona.com"),
     ("PerconaXtraDBClusterBackup", "perconaxtradbclusterbackups.pxc.percona.com"),
 ];
-/// The resources of controllers, and their objects.
+/// The resource and the object of each controller.
 const OWNERS: [(&str, &str); 2] = [
     ("kustomizations.kustomize.toolkit.fluxcd.io", "Kustomization flux-system/flux"),
     ("applications.argoproj.io", "Application argocd/argo"),
 ];
 
-/// Where an object is.
 #[derive(Clone, Copy, PartialEq)]
-enum Side {
-    /// In Git.
+enum ObjectForm {
+    /// As written in Git.
     Git,
-    /// On the cluster, as the controller marks it.
+    /// With the ownership label or annotation that the controller adds.
     Live,
 }
 
-/// Returns the objects that a change changes from one word to another: four that Flux applies, two that Argo CD does.
-fn objects(word: &str, side: Side) -> Vec<Value> {
-    let mut cluster = operator::sample("pxc");
-    cluster["spec"]["backup"]["storages"]["minio"] = operator::storage(&format!("http://minio-{word}"));
-    let object = |(version, kind, name): (&str, &str, &str), (field, value): (&str, Value)| {
-        let metadata = json!({"name": name, "namespace": "pxc", "annotations": {"note": word}});
-        json!({"apiVersion": version, "kind": kind, "metadata": metadata, field: value})
+/// Returns six objects that contain `value`. Flux deploys the first four, and Argo CD the other two.
+fn objects(value: &str, side: ObjectForm) -> Vec<Value> {
+    let mut cluster = pxc_objects::sample_cluster("pxc");
+    cluster["spec"]["backup"]["storages"]["minio"] = pxc_objects::storage(&format!("http://minio-{value}"));
+    let object = |version: &str, kind: &str, name: &str, field: &str, content: Value| {
+        let metadata = json!({"name": name, "namespace": "pxc", "annotations": {"note": value}});
+        json!({"apiVersion": version, "kind": kind, "metadata": metadata, field: content})
     };
-    let backup = json!({"pxcCluster": "db", "storageName": word});
+    let backup = json!({"pxcCluster": "db", "storageName": value});
     let claim = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
-    let mut all = vec![
+    let mut objects = vec![
         cluster,
-        object(("pxc.percona.com/v1", "PerconaXtraDBClusterBackup", "now"), ("spec", backup)),
-        object(("v1", "PersistentVolumeClaim", "buffer"), ("spec", claim)),
-        object(("v1", "Secret", "minio"), ("stringData", json!({"AWS_ACCESS_KEY_ID": "canary"}))),
-        object(("external-secrets.io/v1", "ExternalSecret", "keys"), ("spec", json!({"refreshInterval": word}))),
-        object(("bitnami.com/v1alpha1", "SealedSecret", "sealed"), ("spec", json!({"template": {"type": word}}))),
+        object("pxc.percona.com/v1", "PerconaXtraDBClusterBackup", "now", "spec", backup),
+        object("v1", "PersistentVolumeClaim", "buffer", "spec", claim),
+        object("v1", "Secret", "minio", "stringData", json!({"AWS_ACCESS_KEY_ID": "canary"})),
+        object("external-secrets.io/v1", "ExternalSecret", "keys", "spec", json!({"refreshInterval": value})),
+        object("bitnami.com/v1alpha1", "SealedSecret", "sealed", "spec", json!({"template": {"type": value}})),
     ];
-    for (at, object) in all.iter_mut().enumerate().filter(|_| side == Side::Live) {
-        if at < 4 {
+    if side == ObjectForm::Git {
+        return objects;
+    }
+
+    for (index, object) in objects.iter_mut().enumerate() {
+        if index < 4 {
             object["metadata"]["labels"] = json!({"kustomize.toolkit.fluxcd.io/name": "flux", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"});
         } else {
             let kind = object["kind"].as_str().unwrap();
@@ -71,11 +72,11 @@ fn objects(word: &str, side: Side) -> Vec<Value> {
                 format!("argo:{group}/{kind}:pxc/{name}").into();
         }
     }
-    all
+    objects
 }
 
-/// Returns the objects of the controllers, what Flux makes its root from, and the project of the Application.
-fn owners() -> [Value; 4] {
+/// Returns the `Kustomization`, the `Application`, and the `GitRepository` and `AppProject` that they refer to.
+fn controller_objects() -> [Value; 4] {
     [
         json!({
             "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
@@ -104,162 +105,182 @@ fn owners() -> [Value; 4] {
     ]
 }
 
-/// Returns a change of all objects.
-fn change(stage: &Stage, name: &str) -> Change {
-    let [flux, argo, _, _] = owners();
-    let tree = |word: &str| {
-        let objects = objects(word, Side::Git);
-        let mut tree = root("flux", &objects[..4]);
-        tree.extend(root("argo", &objects[4..]));
+/// Returns a repository that changes all six objects.
+fn change(env: &PreviewEnv, name: &str) -> ChangeRepo {
+    let [flux, argo, _, _] = controller_objects();
+    let tree = |value: &str| {
+        let objects = objects(value, ObjectForm::Git);
+        let mut tree = kustomization_files("flux", &objects[..4]);
+        tree.extend(kustomization_files("argo", &objects[4..]));
         tree.insert("owners/flux.json".to_owned(), flux.to_string());
         tree.insert("owners/argo.json".to_owned(), argo.to_string());
         tree
     };
-    Change::new(stage.folder(name), &tree("old"), &tree("new"))
+    ChangeRepo::new(env.folder(name), &tree("old"), &tree("new"))
 }
 
-/// Returns what was shown of each object that is in trouble: its kind, the reason, the fact and the hint.
-fn troubles(said: &Said) -> Vec<(String, String, String, String)> {
-    let answer: Value = serde_json::from_str(&said.answer).expect("the answer is JSON");
-    let roots = answer["roots"].as_array().into_iter().flatten();
+/// The error that the report gives for one object.
+#[derive(Debug, Clone, PartialEq)]
+struct ReportedError {
+    kind: String,
+    reason: String,
+    message: String,
+    hint: String,
+}
+
+fn reported_errors(output: &PreviewOutput) -> Vec<ReportedError> {
+    let report: Value = serde_json::from_str(&output.stdout).expect("the answer is JSON");
+    let roots = report["roots"].as_array().into_iter().flatten();
     let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
     roots
         .flat_map(|root| root["objects"].as_array().into_iter().flatten())
         .filter(|object| object["trouble"].is_object())
         .map(|object| {
-            let trouble = &object["trouble"];
-            (text(&object["id"]["kind"]), text(&trouble["reason"]), text(&trouble["fact"]), text(&trouble["hint"]))
+            let error = &object["trouble"];
+            ReportedError {
+                kind: text(&object["id"]["kind"]),
+                reason: text(&error["reason"]),
+                message: text(&error["fact"]),
+                hint: text(&error["hint"]),
+            }
         })
         .collect()
 }
 
-/// Returns documents in which the rules of roles grant one verb on one resource less.
-fn without(text: &str, verb: &str, resource: &str) -> String {
+/// Returns the RBAC manifests in `text` without the permission for one verb on one resource.
+fn without_permission(text: &str, verb: &str, resource: &str) -> String {
     let mut documents = yaml::documents(text).unwrap();
     for rules in documents.iter_mut().filter_map(|document| document.get_mut("rules")?.as_array_mut()) {
-        let mut left = Vec::new();
+        let mut kept = Vec::new();
         for mut rule in std::mem::take(rules) {
-            let lists = |rule: &Value, list: &str, word: &str| rule[list].as_array().unwrap().contains(&json!(word));
+            let lists = |rule: &Value, list: &str, value: &str| rule[list].as_array().unwrap().contains(&json!(value));
             if lists(&rule, "resources", resource) && lists(&rule, "verbs", verb) {
-                let mut less = rule.clone();
-                less["resources"] = json!([resource]);
-                less["verbs"].as_array_mut().unwrap().retain(|one| one != verb);
-                rule["resources"].as_array_mut().unwrap().retain(|one| one != resource);
-                left.push(less);
+                let mut reduced = rule.clone();
+                reduced["resources"] = json!([resource]);
+                reduced["verbs"].as_array_mut().unwrap().retain(|entry| entry != verb);
+                rule["resources"].as_array_mut().unwrap().retain(|entry| entry != resource);
+                kept.push(reduced);
             }
-            left.push(rule);
+            kept.push(rule);
         }
-        left.retain(|rule| ["resources", "verbs"].iter().all(|list| !rule[list].as_array().unwrap().is_empty()));
-        if left.is_empty() {
-            // An apply on the server keeps the rules that were there where none are given.
-            left.push(json!({"apiGroups": [""], "resources": ["bindings"], "verbs": ["get"]}));
+        kept.retain(|rule| ["resources", "verbs"].iter().all(|list| !rule[list].as_array().unwrap().is_empty()));
+        if kept.is_empty() {
+            // Server-side apply would keep the old rules for an empty list, so grant something irrelevant.
+            kept.push(json!({"apiGroups": [""], "resources": ["bindings"], "verbs": ["get"]}));
         }
-        *rules = left;
+        *rules = kept;
     }
-    documents.iter().fold(String::new(), |all, document| format!("{all}{document}\n---\n"))
+    documents.iter().fold(String::new(), |stream, document| format!("{stream}{document}\n---\n"))
 }
 
-/// Returns the trouble that a lacking right is.
-fn lacking(kind: &str, verb: &str, resource: &str, namespace: &str) -> (String, String, String, String) {
-    let place = format!("`{verb}` `{resource}` in namespace `{namespace}`");
+/// Returns the expected error for a missing permission.
+fn forbidden(kind: &str, verb: &str, resource: &str, namespace: &str) -> ReportedError {
+    let request = format!("`{verb}` `{resource}` in namespace `{namespace}`");
     let hint = format!("grant verb `{verb}` on `{resource}` in namespace `{namespace}`");
-    (kind.to_owned(), "forbidden".to_owned(), format!("service account `{ACCOUNT}` may not {place}"), hint)
+    let message = format!("service account `{ACCOUNT}` may not {request}");
+    ReportedError { kind: kind.to_owned(), reason: "forbidden".to_owned(), message, hint }
 }
 
-pub(crate) fn with_the_shipped_rights_it_shows_everything_and_with_one_less_it_names_it(bed: &Bed) {
-    let stage = bed.stage();
-    if !operator::defined(&stage.cluster, "with_the_shipped_rights_it_shows_everything_and_with_one_less_it_names_it") {
-        return;
-    }
+pub(crate) fn shipped_roles_suffice_and_each_missing_permission_is_named(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    pxc_objects::install_crds(&env.kubernetes);
+
     for name in ["ci", "pxc", "flux-system", "argocd"] {
-        stage.cluster.namespace(name).unwrap();
+        env.kubernetes.create_namespace(name).unwrap();
     }
-    stage.cluster.apply(READ).unwrap();
-    stage.deploy(&objects("old", Side::Live));
-    stage.deploy(&owners());
-    let account = stage.account("ci", "leeward-preview");
-    let change = change(stage, "shipped-rights");
-    insta::assert_snapshot!("read_only", stage.preview_as(&account, &change, &[]).whole());
-    read_less(stage, &account, &change);
-    secrets(stage, &account, &change);
-    dry_runs(stage, &account, &change);
+    env.kubernetes.apply(READ_ONLY_RBAC).unwrap();
+    env.deploy(&objects("old", ObjectForm::Live));
+    env.deploy(&controller_objects());
+    let account = env.service_account_kubeconfig("ci", "leeward-preview");
+    let change = change(env, "shipped-rights");
+
+    insta::assert_snapshot!("read_only", env.preview_as(&account, &change, &[]).transcript());
+    check_read_permissions(env, &account, &change);
+    check_secret_permission(env, &account, &change);
+    check_dry_run_permissions(env, &account, &change);
 }
 
-/// Takes away one right to read at a time.
-fn read_less(stage: &Stage, account: &Path, change: &Change) {
+/// Removes one read permission at a time.
+fn check_read_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
     for (kind, resource) in KINDS {
-        stage.cluster.apply(&without(READ, "get", resource.split('.').next().unwrap())).unwrap();
-        let ask = || {
-            let said = stage.preview_as(account, change, &["--format", "json"]);
-            assert!(!said.answer.contains("no difference"), "{said:?}");
-            let named = troubles(&said).into_iter().filter(|trouble| trouble.0 != "Secret").collect::<Vec<_>>();
-            (said.code, named)
+        env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", resource.split('.').next().unwrap())).unwrap();
+        let run_preview = || {
+            let output = env.preview_as(account, change, &["--format", "json"]);
+            assert!(!output.stdout.contains("no difference"), "{output:?}");
+            let errors =
+                reported_errors(&output).into_iter().filter(|error| error.kind != "Secret").collect::<Vec<_>>();
+            (output.code, errors)
         };
-        becomes(&(4, vec![lacking(kind, "get", resource, "pxc")]), ask);
+        assert_eventually(&(4, vec![forbidden(kind, "get", resource, "pxc")]), run_preview);
     }
     for (resource, owner) in OWNERS {
-        stage.cluster.apply(&without(READ, "get", resource.split('.').next().unwrap())).unwrap();
-        let wanted = format!("`{owner}` was not read (");
-        let named = until(Duration::from_secs(10), || {
-            let said = stage.preview_as(account, change, &["--format", "json"]);
-            if said.code == 4 && said.answer.contains(&wanted) { Ok(()) } else { Err(said.whole()) }
+        env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", resource.split('.').next().unwrap())).unwrap();
+        let expected = format!("`{owner}` was not read (");
+        let result = wait_until(Duration::from_secs(10), || {
+            let output = env.preview_as(account, change, &["--format", "json"]);
+            if output.code == 4 && output.stdout.contains(&expected) { Ok(()) } else { Err(output.transcript()) }
         });
-        assert!(named.is_ok(), "{}", named.unwrap_err());
-        let text = stage.preview_as(account, change, &[]);
-        insta::assert_snapshot!(format!("without_{resource}"), text.whole());
+        assert!(result.is_ok(), "{}", result.unwrap_err());
+        let text = env.preview_as(account, change, &[]);
+        insta::assert_snapshot!(format!("without_{resource}"), text.transcript());
     }
-    // What is applied is shown all the same, and that nobody knows from which branch, or when.
-    for (resource, unknown) in [
+    // Without these, the report says that the branch or the sync windows are unknown.
+    for (resource, message) in [
         ("gitrepositories", "`GitRepository flux-system/x` was not read ("),
         ("appprojects", "`AppProject argocd/default` was not read ("),
     ] {
-        stage.cluster.apply(&without(READ, "get", resource)).unwrap();
-        becomes(&(4, true), || {
-            let said = stage.preview_as(account, change, &["--format", "json"]);
-            (said.code, said.answer.contains(unknown))
+        env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", resource)).unwrap();
+        assert_eventually(&(4, true), || {
+            let output = env.preview_as(account, change, &["--format", "json"]);
+            (output.code, output.stdout.contains(message))
         });
     }
-    // Who may not ask for namespaces misses nothing here: this namespace is there.
-    stage.cluster.apply(&without(READ, "get", "namespaces")).unwrap();
-    becomes(&1, || stage.preview_as(account, change, &[]).code);
-    stage.cluster.apply(READ).unwrap();
+    // The namespace exists, so the preview is complete without the permission to read namespaces.
+    env.kubernetes.apply(&without_permission(READ_ONLY_RBAC, "get", "namespaces")).unwrap();
+    assert_eventually(&1, || env.preview_as(account, change, &[]).code);
+    env.kubernetes.apply(READ_ONLY_RBAC).unwrap();
 }
 
-/// Asks for Secrets without the right to.
-fn secrets(stage: &Stage, account: &Path, change: &Change) {
-    for how in ["metadata", "keyed-digest"] {
-        let wanted = (4, vec![lacking("Secret", "get", "secrets", "pxc")]);
-        becomes(&wanted, || {
-            let said = stage.preview_as(account, change, &["--format", "json", "--secrets", how]);
-            (said.code, troubles(&said))
+/// Checks `--secrets`, which the shipped roles do not permit.
+fn check_secret_permission(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
+    for mode in ["metadata", "keyed-digest"] {
+        let expected = (4, vec![forbidden("Secret", "get", "secrets", "pxc")]);
+        assert_eventually(&expected, || {
+            let output = env.preview_as(account, change, &["--format", "json", "--secrets", mode]);
+            (output.code, reported_errors(&output))
         });
     }
 }
 
-/// Asks for dry runs, without and with the rights, with one less, and for a write.
-fn dry_runs(stage: &Stage, account: &Path, change: &Change) {
-    let ask = || {
-        let said = stage.preview_as(account, change, &["--format", "json", "--dry-run", "server"]);
-        assert!(!said.answer.contains("no difference"), "{said:?}");
-        (said.code, troubles(&said).into_iter().filter(|trouble| trouble.0 != "Secret").collect::<Vec<_>>())
+/// Checks dry runs without their role, with it, and with one permission removed. The role must not allow real writes.
+fn check_dry_run_permissions(env: &PreviewEnv, account: &Path, change: &ChangeRepo) {
+    let run_preview = || {
+        let output = env.preview_as(account, change, &["--format", "json", "--dry-run", "server"]);
+        assert!(!output.stdout.contains("no difference"), "{output:?}");
+        (output.code, reported_errors(&output).into_iter().filter(|error| error.kind != "Secret").collect::<Vec<_>>())
     };
-    becomes(&(4, KINDS.map(|(kind, resource)| lacking(kind, "patch", resource, "pxc")).to_vec()), ask);
-    stage.cluster.apply(DRY_RUN).unwrap();
-    becomes(&(1, Vec::new()), ask);
-    insta::assert_snapshot!("dry_run", stage.preview_as(account, change, &["--dry-run", "server"]).whole());
+    assert_eventually(
+        &(4, KINDS.map(|(kind, resource)| forbidden(kind, "patch", resource, "pxc")).to_vec()),
+        run_preview,
+    );
+
+    env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
+    assert_eventually(&(1, Vec::new()), run_preview);
+    insta::assert_snapshot!("dry_run", env.preview_as(account, change, &["--dry-run", "server"]).transcript());
     for (kind, resource) in KINDS {
-        stage.cluster.apply(&without(DRY_RUN, "patch", resource.split('.').next().unwrap())).unwrap();
-        becomes(&(4, vec![lacking(kind, "patch", resource, "pxc")]), ask);
+        env.kubernetes.apply(&without_permission(DRY_RUN_RBAC, "patch", resource.split('.').next().unwrap())).unwrap();
+        assert_eventually(&(4, vec![forbidden(kind, "patch", resource, "pxc")]), run_preview);
     }
-    stage.cluster.apply(DRY_RUN).unwrap();
-    becomes(&(1, Vec::new()), ask);
+    env.kubernetes.apply(DRY_RUN_RBAC).unwrap();
+    assert_eventually(&(1, Vec::new()), run_preview);
+
     let account = account.display().to_string();
-    let annotate = |value: &str, more: &[&str]| {
+    let annotate = |value: &str, extra_args: &[&str]| {
         let args = ["annotate", "--overwrite", "pxc", "db", "-n", "pxc", "--kubeconfig", &account];
-        stage.cluster.kubectl(&[&args, &[value][..], more].concat())
+        env.kubernetes.kubectl(&[&args, &[value][..], extra_args].concat())
     };
-    let refused = until(Duration::from_secs(30), || match annotate("written=yes", &[]) {
-        Err(why) if why.contains("this service account may only send dry runs") => Ok(()),
+    let refused = wait_until(Duration::from_secs(30), || match annotate("written=yes", &[]) {
+        Err(error) if error.contains("this service account may only send dry runs") => Ok(()),
         other => Err(format!("{other:?}")),
     });
     assert_eq!(refused, Ok(()));

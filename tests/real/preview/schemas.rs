@@ -1,5 +1,4 @@
-//! The tables embedded in the program beside the real API server: what it says of each kind of the operator and of
-//! Kubernetes, and what it makes of objects.
+//! Compares the schemas that are embedded in leeward with the API server's OpenAPI documents, defaulting and pruning.
 
 use std::time::Duration;
 
@@ -8,21 +7,20 @@ use leeward::model::yaml;
 use leeward::preview::schema::Schema;
 use serde_json::{Value, json};
 
-use crate::bed::Bed;
-use crate::kubernetes::Kubernetes;
-use crate::operator;
-use crate::room::until;
 use crate::support::schema_diff::differing;
+use crate::testbed::Testbed;
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::pxc_objects;
+use crate::testbed::wait::wait_until;
 
-/// How long the API server may take to publish what it serves.
-const SETTLE: Duration = Duration::from_mins(1);
-/// The group of the operator.
+/// How long the API server may take to publish a new CRD.
+const SETTLE_TIMEOUT: Duration = Duration::from_mins(1);
 const GROUP: &str = "pxc.percona.com";
-/// The version of the operator whose definitions the cluster has.
+/// The operator version whose CRDs are installed.
 const OPERATOR: Option<&str> = Some("1.20.0");
-/// The minor version of Kubernetes that has a table.
-const MINOR: &str = "34";
-/// Kinds of Kubernetes that have one.
+/// The Kubernetes version that the embedded schemas come from.
+pub(crate) const KUBERNETES_VERSION: &str = "1.34";
+/// The group and kind of built-in types that have an embedded schema.
 const BUILT_IN: [(&str, &str); 9] = [
     ("", "ConfigMap"),
     ("", "PersistentVolumeClaim"),
@@ -35,95 +33,104 @@ const BUILT_IN: [(&str, &str); 9] = [
     ("rbac.authorization.k8s.io", "Role"),
 ];
 
-/// Returns an identity of a kind.
+/// Returns the id of an arbitrary object of this kind.
 fn id(group: &str, version: &str, kind: &str) -> ObjectId {
     let [group, version, kind] = [group, version, kind].map(str::to_owned);
     ObjectId { group, version, kind, namespace: None, name: "any".to_owned() }
 }
 
-/// Returns the kinds that the operator's definitions serve.
-fn kinds(cluster: &Kubernetes) -> Vec<ObjectId> {
+/// Returns an id for each served version of each of the operator's CRDs.
+fn operator_kinds(cluster: &ControlPlane) -> Vec<ObjectId> {
     let list = cluster.read("/apis/apiextensions.k8s.io/v1/customresourcedefinitions").unwrap();
-    let of_operator = list["items"].as_array().unwrap().iter().filter(|one| one["spec"]["group"] == GROUP);
-    let served = |one: &Value| {
-        let kind = one["spec"]["names"]["kind"].as_str().unwrap().to_owned();
-        let versions = one["spec"]["versions"].as_array().unwrap().clone();
+    let crds = list["items"].as_array().unwrap().iter().filter(|crd| crd["spec"]["group"] == GROUP);
+    let served = |crd: &Value| {
+        let kind = crd["spec"]["names"]["kind"].as_str().unwrap().to_owned();
+        let versions = crd["spec"]["versions"].as_array().unwrap().clone();
         let names = versions.into_iter().filter(|version| version["served"] == true);
         names.map(|version| id(GROUP, version["name"].as_str().unwrap(), &kind)).collect::<Vec<_>>()
     };
-    of_operator.flat_map(served).collect()
+    crds.flat_map(served).collect()
 }
 
-/// Returns what the API server says of a kind, as soon as it does.
-fn said(cluster: &Kubernetes, id: &ObjectId) -> Schema {
+/// Waits until the API server publishes the schema of a kind, and returns it.
+fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> Schema {
     let path =
         if id.group.is_empty() { format!("api/{}", id.version) } else { format!("apis/{}/{}", id.group, id.version) };
-    let schema = until(SETTLE, || {
+    let schema = wait_until(SETTLE_TIMEOUT, || {
         let document = cluster.read(&format!("/openapi/v3/{path}"))?;
         Schema::of_document(&document, id).ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
     });
     schema.unwrap()
 }
 
-pub(crate) fn the_embedded_tables_are_what_the_server_says_of_each_kind(bed: &Bed) {
-    let stage = bed.stage();
-    let mut kinds_here = Vec::new();
-    if operator::defined(&stage.cluster, "the_embedded_tables_are_what_the_server_says_of_each_kind") {
-        kinds_here = kinds(&stage.cluster);
-        assert_eq!(kinds_here.len(), 5, "{kinds_here:?}");
-    }
-    // Who brings an API server of their own may bring another version.
-    if stage.cluster.read("/version").unwrap()["minor"] == MINOR {
-        kinds_here.extend(BUILT_IN.map(|(group, kind)| id(group, "v1", kind)));
-    }
-    for id in kinds_here {
-        let said = said(&stage.cluster, &id);
-        let embedded = Schema::embedded(&id, OPERATOR).unwrap();
-        let mut places = 0;
-        assert_eq!(differing(&id.kind, &embedded.root, &said.root, &mut places), None);
-        assert!(places > 5, "{id}: {places} places");
+fn assert_schema_matches(cluster: &ControlPlane, id: &ObjectId) {
+    let served = fetch_schema(cluster, id);
+    let embedded = Schema::embedded(id, OPERATOR).unwrap();
+
+    let mut compared = 0;
+    assert_eq!(differing(&id.kind, &embedded.root, &served.root, &mut compared), None);
+    assert!(compared > 5, "{id}: only {compared} fields were compared");
+}
+
+pub(crate) fn embedded_operator_schemas_match_the_server(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    pxc_objects::install_crds(&env.kubernetes);
+
+    let kinds = operator_kinds(&env.kubernetes);
+    assert_eq!(kinds.len(), 5, "{kinds:?}");
+    for id in kinds {
+        assert_schema_matches(&env.kubernetes, &id);
     }
 }
 
-pub(crate) fn what_the_server_makes_of_objects_is_what_the_tables_make_of_them(bed: &Bed) {
-    let stage = bed.stage();
-    if !operator::defined(&stage.cluster, "what_the_server_makes_of_objects_is_what_the_tables_make_of_them") {
-        return;
+pub(crate) fn embedded_kubernetes_schemas_match_the_server(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    for (group, kind) in BUILT_IN {
+        assert_schema_matches(&env.kubernetes, &id(group, "v1", kind));
     }
-    stage.cluster.namespace("tables").unwrap();
+}
+
+pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    pxc_objects::install_crds(&env.kubernetes);
+
+    env.kubernetes.create_namespace("tables").unwrap();
     for sample in samples() {
         let id = id(GROUP, "v1", sample["kind"].as_str().unwrap());
         let schema = Schema::embedded(&id, OPERATOR).unwrap();
-        let mut made = sample.clone();
-        schema.undeclared(&sample).iter().for_each(|path| crate::support::fields::remove(&mut made, path));
-        schema.defaulted(&mut made);
-        assert_ne!(made, sample, "a sample that shows nothing");
+        let mut predicted = sample.clone();
+        schema.undeclared(&sample).iter().for_each(|path| crate::support::fields::remove(&mut predicted, path));
+        schema.defaulted(&mut predicted);
+        assert_ne!(predicted, sample, "the sample must need defaulting or pruning");
+
         let args = ["create", "--dry-run=server", "--validate=ignore", "-o", "json", "-f", "-"];
-        let answer = until(SETTLE, || stage.cluster.feed(&args, &sample.to_string())).unwrap();
-        let mut answer: Value = serde_json::from_str(&answer).unwrap();
-        let metadata = answer["metadata"].as_object_mut().unwrap();
+        let stored =
+            wait_until(SETTLE_TIMEOUT, || env.kubernetes.kubectl_with_input(&args, &sample.to_string())).unwrap();
+        let mut stored: Value = serde_json::from_str(&stored).unwrap();
+        let metadata = stored["metadata"].as_object_mut().unwrap();
         metadata
             .retain(|name, _| ["name", "namespace", "finalizers", "annotations", "labels"].contains(&name.as_str()));
-        assert_eq!(answer, made);
+        assert_eq!(stored, predicted);
     }
 }
 
-/// Returns objects for the definitions of 1.20: the whole sample of the version before, with fields that went since; one
-/// with nulls and fields that nobody knows; and a restore.
+/// Returns samples for the 1.20 CRDs: the full 1.19 cluster, which has fields that were since removed, a cluster with
+/// nulls and unknown fields, and a Restore.
 fn samples() -> [Value; 3] {
-    let one = |file: &str| {
-        let mut value = yaml::documents(&operator::file(file)).unwrap().remove(0);
+    let read_sample = |file: &str| {
+        let mut value = yaml::documents(&pxc_objects::read_release_file(file)).unwrap().remove(0);
         value["metadata"]["namespace"] = "tables".into();
         value
     };
-    let mut odd = operator::sample("tables");
-    odd["spec"]["nobody"] = json!({"knows": [1]});
-    odd["spec"]["pxc"]["sidecars"] = Value::Null;
-    odd["spec"]["backup"]["pitr"] = json!({"enabled": true, "storageName": "minio", "timeBetweenUploads": null});
-    odd["spec"]["backup"]["storages"]["minio"]["s3"]["unknown"] = json!("x");
-    odd["spec"]["updateStrategy"] = Value::Null;
-    let mut restore = one("1.19.0/deploy/backup/restore.yaml");
+    let mut irregular = pxc_objects::sample_cluster("tables");
+    irregular["spec"]["nobody"] = json!({"knows": [1]});
+    irregular["spec"]["pxc"]["sidecars"] = Value::Null;
+    irregular["spec"]["backup"]["pitr"] = json!({"enabled": true, "storageName": "minio", "timeBetweenUploads": null});
+    irregular["spec"]["backup"]["storages"]["minio"]["s3"]["unknown"] = json!("x");
+    irregular["spec"]["updateStrategy"] = Value::Null;
+
+    let mut restore = read_sample("1.19.0/deploy/backup/restore.yaml");
     restore["spec"]["pitr"] =
         json!({"type": "latest", "backupSource": {"storageName": "minio", "unknown": 1}, "date": null});
-    [one("1.19.0/deploy/cr.yaml"), odd, restore]
+    [read_sample("1.19.0/deploy/cr.yaml"), irregular, restore]
 }

@@ -1,17 +1,16 @@
-//! That no output of a preview holds a secret: not in plain, not in base64 at any alignment, not escaped, not in hex.
+//! Checks that no output of `preview` contains a secret, whether plain, escaped, in hex, or in base64 at any offset.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::change::{Change, root};
-use super::stage::{Stage, becomes};
-use crate::bed::Bed;
-use crate::operator;
+use super::environment::{PreviewEnv, assert_eventually};
+use super::repository::{ChangeRepo, kustomization_files};
+use crate::testbed::Testbed;
+use crate::testbed::pxc_objects;
 
-/// Where the secrets of this test are.
-const PLACE: &str = "masked";
-/// What must not be shown, by where it is: short enough for no line to break it.
+const NAMESPACE: &str = "masked";
+/// An old and a new secret for each kind of field. They are short, so that line wrapping does not split them.
 const SECRETS: [&str; 8] = [
     "S3cr3t/stringData+\"old\"",
     "S3cr3t/stringData+\"new\"",
@@ -23,11 +22,11 @@ const SECRETS: [&str; 8] = [
     "S3cr3tEnvironmentNew",
 ];
 
-/// Returns the objects with the secrets of one side: 0 for Git before, 1 for Git after.
+/// Returns objects that contain the old secrets (`side` 0) or the new ones (`side` 1).
 fn objects(side: usize) -> Vec<Value> {
-    let secret = |at: usize| SECRETS[at * 2 + side];
-    let meta = |name: &str| json!({"name": name, "namespace": PLACE});
-    let mut cluster = operator::sample(PLACE);
+    let secret = |index: usize| SECRETS[index * 2 + side];
+    let meta = |name: &str| json!({"name": name, "namespace": NAMESPACE});
+    let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
     cluster["spec"]["backup"]["storages"]["minio"]["containerOptions"] =
         json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret(3)}]});
     let template = json!({"data": {"password": secret(2)}, "type": "Opaque"});
@@ -52,57 +51,64 @@ fn objects(side: usize) -> Vec<Value> {
     ]
 }
 
-/// Returns the forms in which bytes could be shown.
-fn forms(secret: &str) -> Vec<String> {
+/// Returns the encodings in which a secret could leak.
+fn encodings(secret: &str) -> Vec<String> {
     let hex = secret.bytes().fold(String::new(), |hex, byte| hex + &format!("{byte:02x}"));
-    let url = |safe: fn(u8) -> bool| -> String {
-        let one = |byte: u8| if safe(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
-        secret.bytes().map(one).collect()
+    let percent_encode = |safe: fn(u8) -> bool| -> String {
+        let encode = |byte: u8| if safe(byte) { char::from(byte).to_string() } else { format!("%{byte:02X}") };
+        secret.bytes().map(encode).collect()
     };
     let quoted = Value::from(secret).to_string();
     let escaped = quoted.trim_matches('"').to_owned();
-    let mut forms = vec![secret.to_owned(), hex.to_uppercase(), hex, escaped.replace('/', "\\/")];
-    forms.extend([escaped.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e"), escaped]);
-    forms.extend([url(|byte| byte.is_ascii_alphanumeric()), url(|byte| byte.is_ascii_alphanumeric() || byte == b'/')]);
-    for before in 0..3 {
-        let padded = [&b"xxx"[..before], secret.as_bytes()].concat();
-        let whole = padded.len() / 3 * 4;
-        // The first characters depend on what stands before, the last ones on what follows.
-        let text = STANDARD.encode(&padded)[..whole][if before == 0 { 0 } else { 4 }..].to_owned();
-        forms.push(text.replace('+', "-").replace('/', "_"));
-        forms.push(text);
+    let mut encodings = vec![secret.to_owned(), hex.to_uppercase(), hex, escaped.replace('/', "\\/")];
+    encodings.extend([escaped.replace('&', "\\u0026").replace('<', "\\u003c").replace('>', "\\u003e"), escaped]);
+    encodings.extend([
+        percent_encode(|byte| byte.is_ascii_alphanumeric()),
+        percent_encode(|byte| byte.is_ascii_alphanumeric() || byte == b'/'),
+    ]);
+    for offset in 0..3 {
+        let padded = [&b"xxx"[..offset], secret.as_bytes()].concat();
+        let complete_length = padded.len() / 3 * 4;
+        // Drop the first and last base64 group, which depend on the surrounding bytes.
+        let text = STANDARD.encode(&padded)[..complete_length][if offset == 0 { 0 } else { 4 }..].to_owned();
+        encodings.push(text.replace('+', "-").replace('/', "_"));
+        encodings.push(text);
     }
-    forms
+    encodings
 }
 
-pub(crate) fn no_output_shows_a_secret_in_any_form(bed: &Bed) {
-    let stage = bed.stage();
-    if !operator::defined(&stage.cluster, "no_output_shows_a_secret_in_any_form") {
-        return;
-    }
-    stage.cluster.namespace(PLACE).unwrap();
+pub(crate) fn no_output_shows_a_secret_in_any_form(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    pxc_objects::install_crds(&env.kubernetes);
+
+    env.kubernetes.create_namespace(NAMESPACE).unwrap();
     let stream: Vec<String> = objects(0).iter().map(Value::to_string).collect();
-    // Client-side: what was applied is in an annotation, too.
-    stage.cluster.feed(&["apply", "-f", "-"], &stream.join("\n---\n")).unwrap();
-    stage.cluster.apply(REFUSAL).unwrap();
-    let change = Change::new(stage.folder("masked"), &root("masked", &objects(0)), &root("masked", &objects(1)));
+    // Client-side apply also copies the secrets into the last-applied annotation.
+    env.kubernetes.kubectl_with_input(&["apply", "-f", "-"], &stream.join("\n---\n")).unwrap();
+    env.kubernetes.apply(LEAKING_POLICY).unwrap();
+
+    let change = ChangeRepo::new(
+        env.folder("masked"),
+        &kustomization_files("masked", &objects(0)),
+        &kustomization_files("masked", &objects(1)),
+    );
     let refused = ["--format", "json", "--dry-run", "server", "--controller", "flux"];
-    becomes(&true, || stage.preview(&change, &refused).answer.contains("refused with"));
+    assert_eventually(&true, || env.preview(&change, &refused).stdout.contains("refused with"));
     for controller in ["flux", "argocd", "argocd-ssa"] {
         for format in ["text", "markdown", "json"] {
             for secrets in ["none", "metadata", "keyed-digest"] {
                 for dry_run in ["none", "server"] {
                     let args =
                         ["--controller", controller, "--format", format, "--secrets", secrets, "--dry-run", dry_run];
-                    is_clean(stage, &change, &args);
+                    assert_no_secret(env, &change, &args);
                 }
             }
         }
     }
 }
 
-/// A policy that repeats what it refuses.
-const REFUSAL: &str = r#"
+/// An admission policy that quotes the secret in its rejection message.
+const LEAKING_POLICY: &str = r#"
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata: {name: repeats}
@@ -126,16 +132,17 @@ metadata: {name: repeats}
 spec: {policyName: repeats, validationActions: [Deny]}
 "#;
 
-/// Asserts that a preview says something and shows no secret.
-fn is_clean(stage: &Stage, change: &Change, args: &[&str]) {
-    let said = stage.preview(change, args);
-    let whole = said.whole();
-    assert!([1, 4].contains(&said.code), "{args:?}: {whole}");
-    // Lines are wrapped for people: what a line break parts is still shown.
-    let joined: String = whole.split_whitespace().collect();
+/// Asserts that the preview reports a change or an error, and shows no secret.
+fn assert_no_secret(env: &PreviewEnv, change: &ChangeRepo, args: &[&str]) {
+    let output = env.preview(change, args);
+    let text = output.transcript();
+    assert!([1, 4].contains(&output.code), "{args:?}: {text}");
+
+    // Also search without whitespace, in case line wrapping splits an encoded secret.
+    let joined: String = text.split_whitespace().collect();
     for secret in SECRETS {
-        for form in forms(secret) {
-            assert!(!whole.contains(&form) && !joined.contains(&form), "{args:?} shows `{form}`: {whole}");
+        for encoding in encodings(secret) {
+            assert!(!text.contains(&encoding) && !joined.contains(&encoding), "{args:?} shows `{encoding}`: {text}");
         }
     }
 }

@@ -1,58 +1,54 @@
-//! One case: a cluster in Git whose storage is as the case has it, the keys in a file, `diagnose`, and what it must say.
+//! A builder for one run of `diagnose`: it writes a repository with one cluster, runs the command, and checks the report.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::bed::Bed;
-use crate::room::fresh;
+use crate::support::git;
+use crate::testbed::Testbed;
+use crate::testbed::sandbox::unique_number;
 
-/// What every storage of a case has, unless the case says otherwise.
 pub(crate) const BUCKET: &str = "pxc-a";
-/// The key that may do everything in the bucket.
+/// The access key and secret key of a user with full access. All secrets here contain `sesame`, to detect leaks.
 pub(crate) const KEY: [&str; 2] = ["backups", "sesame-only-on-loopback"];
-/// How long a run may take beyond its deadline: a machine may be busy.
+/// How far a run may exceed its `--timeout` on a busy machine.
 const SLACK: Duration = Duration::from_secs(8);
 
-/// A case in the making.
-pub(crate) struct Case<'a> {
-    bed: &'a Bed,
-    what: &'a str,
+pub(crate) struct StorageCase<'a> {
+    testbed: &'a Testbed,
+    description: &'a str,
     storage: Value,
-    beside: Vec<String>,
+    other_endpoints: Vec<String>,
     keys: Vec<String>,
-    words: Vec<String>,
+    args: Vec<String>,
     variables: Vec<(&'a str, String)>,
-    deadline: Duration,
+    timeout: Duration,
 }
 
-/// What `diagnose` said of a case.
 #[derive(Debug)]
-pub(crate) struct Said {
-    /// Its JSON.
+pub(crate) struct DiagnoseResult {
     pub(crate) json: Value,
-    /// How long it took.
-    pub(crate) took: Duration,
-    /// What the probe said, line by line.
+    pub(crate) elapsed: Duration,
+    /// The probe's log.
     pub(crate) log: String,
 }
 
-impl<'a> Case<'a> {
-    /// Returns a case of a storage at an endpoint, with the good key.
-    pub(crate) fn new(bed: &'a Bed, what: &'a str, endpoint: &str) -> Self {
+impl<'a> StorageCase<'a> {
+    /// Returns a case with a storage at `endpoint` and the valid [`KEY`].
+    pub(crate) fn new(testbed: &'a Testbed, description: &'a str, endpoint: &str) -> Self {
         let s3 = json!({
             "bucket": format!("{BUCKET}/c1"), "endpointUrl": endpoint, "credentialsSecret": "keys", "region": "us-east-1",
         });
         let case = Self {
-            bed,
-            what,
+            testbed,
+            description,
             storage: json!({"type": "s3", "verifyTLS": true, "s3": s3}),
-            beside: Vec::new(),
+            other_endpoints: Vec::new(),
             keys: Vec::new(),
-            words: Vec::new(),
+            args: Vec::new(),
             variables: Vec::new(),
-            deadline: Duration::from_secs(10),
+            timeout: Duration::from_secs(10),
         };
         case.keys(&KEY)
     }
@@ -63,76 +59,81 @@ impl<'a> Case<'a> {
         self
     }
 
-    /// Has other storages too, at these endpoints.
-    pub(crate) fn beside(mut self, endpoints: &[String]) -> Self {
-        self.beside = endpoints.to_vec();
+    /// Adds a storage for each endpoint.
+    pub(crate) fn other_storages(mut self, endpoints: &[String]) -> Self {
+        self.other_endpoints = endpoints.to_vec();
         self
     }
 
-    /// Verifies no certificate.
-    pub(crate) fn unverified(mut self) -> Self {
+    /// Sets `verifyTLS: false`.
+    pub(crate) fn skip_tls_verification(mut self) -> Self {
         self.storage["verifyTLS"] = json!(false);
         self
     }
 
-    /// Has these keys: access key, secret key, session token.
+    /// Sets the access key, the secret key and, optionally, a session token.
     pub(crate) fn keys(mut self, keys: &[&str]) -> Self {
         let names = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
         self.keys = names.iter().zip(keys).map(|(name, key)| format!("{name}={key}")).collect();
         self
     }
 
-    /// Adds words to the command line.
-    pub(crate) fn words(mut self, words: &[&str]) -> Self {
-        self.words.extend(words.iter().map(|word| (*word).to_owned()));
+    /// Adds command-line arguments.
+    pub(crate) fn args(mut self, args: &[&str]) -> Self {
+        self.args.extend(args.iter().map(|word| (*word).to_owned()));
         self
     }
 
-    /// Is over after so many seconds.
-    pub(crate) fn within(mut self, seconds: u64) -> Self {
-        self.deadline = Duration::from_secs(seconds);
+    /// Sets `--timeout`.
+    pub(crate) fn timeout_seconds(mut self, seconds: u64) -> Self {
+        self.timeout = Duration::from_secs(seconds);
         self
     }
 
-    /// Has another clock than the server.
-    pub(crate) fn at(mut self, now: &str) -> Self {
+    /// Sets leeward's clock.
+    pub(crate) fn clock(mut self, now: &str) -> Self {
         self.variables.push(("LEEWARD_NOW", now.to_owned()));
         self
     }
 
-    /// Runs `diagnose`; it must say this cause and call for this, by the right command, in time, and show no key.
-    #[expect(clippy::print_stdout, reason = "the table of what was produced and what was said of it")]
-    pub(crate) fn is(self, cause: &str, calls_for: &str) -> Said {
-        let said = self.run();
-        let of = |field: &str| said.json[field].as_str().unwrap_or("-").to_owned();
-        let took = said.took.as_millis();
-        let what = self.what;
-        println!("  {what}: {} ({}), {}, in {took} ms", of("cause"), of("confidence"), of("calls_for"));
-        assert_eq!((of("cause").as_str(), of("calls_for").as_str()), (cause, calls_for), "{what}: {}", said.log);
-        let next = of("next");
-        let start = "leeward plan --cluster pxc/db --storage minio-a";
+    /// Runs `diagnose` and asserts the cause, the recommended action, the suggested command and the run time.
+    #[expect(clippy::print_stdout, reason = "the run lists each failure with its diagnosis")]
+    pub(crate) fn assert_diagnosis(self, cause: &str, calls_for: &str) -> DiagnoseResult {
+        let result = self.run();
+        let text = |field: &str| result.json[field].as_str().unwrap_or("-").to_owned();
+        let elapsed = result.elapsed.as_millis();
+        let description = self.description;
+        println!("  {description}: {} ({}), {}, in {elapsed} ms", text("cause"), text("confidence"), text("calls_for"));
+        assert_eq!(
+            (text("cause").as_str(), text("calls_for").as_str()),
+            (cause, calls_for),
+            "{description}: {}",
+            result.log
+        );
+
+        let next = text("next");
+        let plan = "leeward plan --cluster pxc/db --storage minio-a";
         match calls_for {
-            "failover" => assert_eq!(next, format!("{start} --to TARGET"), "{what}"),
-            "rotate" => assert_eq!(next, format!("{start} --action rotate"), "{what}"),
-            // What nobody wrote to may be full.
-            "nothing" if of("confidence") == "possible" => {
-                let typed = "leeward diagnose --cluster pxc/db --storage minio-a --credentials keys.env";
-                assert!(next.starts_with(typed) && next.ends_with(" --write-probe"), "{what}: {next}");
+            "failover" => assert_eq!(next, format!("{plan} --to TARGET"), "{description}"),
+            "rotate" => assert_eq!(next, format!("{plan} --action rotate"), "{description}"),
+            // A read-only probe cannot detect a full storage, so leeward suggests a write probe.
+            "nothing" if text("confidence") == "possible" => {
+                let diagnose = "leeward diagnose --cluster pxc/db --storage minio-a --credentials keys.env";
+                assert!(next.starts_with(diagnose) && next.ends_with(" --write-probe"), "{description}: {next}");
             }
-            "nothing" => assert_eq!(next, "-", "{what}"),
+            "nothing" => assert_eq!(next, "-", "{description}"),
             _ => assert!(
                 next != "-" && !next.contains("leeward plan") && !next.contains("leeward propose"),
-                "{what}: {next}"
+                "{description}: {next}"
             ),
         }
-        assert!(said.took < self.deadline + SLACK, "{what}: {:?}", said.took);
-        said
+        assert!(result.elapsed < self.timeout + SLACK, "{description}: {:?}", result.elapsed);
+        result
     }
 
-    /// Runs `diagnose`.
-    fn run(&self) -> Said {
-        let folder = self.prepared();
-        let mut command = self.bed.tool(env!("CARGO_BIN_EXE_leeward"));
+    fn run(&self) -> DiagnoseResult {
+        let folder = self.prepare_folder();
+        let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
         command.current_dir(&folder).args([
             "diagnose",
             "--cluster",
@@ -142,33 +143,33 @@ impl<'a> Case<'a> {
             "--format",
             "json",
         ]);
-        command
-            .args(["--credentials", "keys.env", "--timeout", &self.deadline.as_secs().to_string()])
-            .args(&self.words);
+        command.args(["--credentials", "keys.env", "--timeout", &self.timeout.as_secs().to_string()]).args(&self.args);
         command.args(["--save", "bundle"]).envs(self.variables.iter().map(|(name, value)| (name, value)));
-        let begun = Instant::now();
+
+        let started = Instant::now();
         let output = command.output().unwrap();
-        let took = begun.elapsed();
+        let elapsed = started.elapsed();
+
         let stdout = String::from_utf8(output.stdout).unwrap();
         let stderr = String::from_utf8(output.stderr).unwrap();
-        assert!(!format!("{stdout}{stderr}").contains("sesame"), "{}: {stdout}{stderr}", self.what);
-        let json = serde_json::from_str(&stdout).unwrap_or_else(|why| panic!("{}: {why}: {stdout}{stderr}", self.what));
+        assert!(!format!("{stdout}{stderr}").contains("sesame"), "{}: {stdout}{stderr}", self.description);
+        let json = serde_json::from_str(&stdout)
+            .unwrap_or_else(|error| panic!("{}: {error}: {stdout}{stderr}", self.description));
         let log = std::fs::read_to_string(folder.join("bundle/logs/01.log")).unwrap_or_default();
-        Said { json, took, log }
+        DiagnoseResult { json, elapsed, log }
     }
 
-    /// Returns the folder in which `diagnose` runs: the repository, and the keys in a file.
-    pub(crate) fn prepared(&self) -> PathBuf {
-        let folder = self.repository();
+    /// Creates the repository and `keys.env`, and returns the folder in which to run `diagnose`.
+    pub(crate) fn prepare_folder(&self) -> PathBuf {
+        let folder = self.create_repository();
         std::fs::write(folder.join("keys.env"), self.keys.join("\n")).unwrap();
         folder
     }
 
-    /// Makes the repository.
-    fn repository(&self) -> PathBuf {
-        let folder = self.bed.folder(&format!("storage-case-{}", fresh()));
+    fn create_repository(&self) -> PathBuf {
+        let folder = self.testbed.folder(&format!("storage-case-{}", unique_number()));
         let mut storages = json!({"minio-a": self.storage});
-        for (number, endpoint) in self.beside.iter().enumerate() {
+        for (number, endpoint) in self.other_endpoints.iter().enumerate() {
             let mut storage = self.storage.clone();
             storage["s3"]["endpointUrl"] = json!(endpoint);
             storages[format!("other-{number}")] = storage;
@@ -183,26 +184,21 @@ impl<'a> Case<'a> {
         });
         std::fs::write(folder.join("cluster.yaml"), cluster.to_string()).unwrap();
         std::fs::write(folder.join("kustomization.yaml"), "resources: [cluster.yaml]\n").unwrap();
-        self.git(&folder, &["init", "-q", "-b", "main"]);
-        self.git(&folder, &["add", "-A"]);
-        self.git(&folder, &["-c", "user.name=bot", "-c", "user.email=bot@example.test", "commit", "-q", "-m", "first"]);
-        folder
-    }
 
-    /// Runs git in the repository.
-    fn git(&self, folder: &Path, words: &[&str]) {
-        let status = self.bed.tool("git").current_dir(folder).args(words).status().unwrap();
-        assert!(status.success(), "git {words:?}");
+        git::run(&folder, &["init", "-q", "-b", "main"]);
+        git::run(&folder, &["add", "-A"]);
+        git::run(&folder, &["commit", "-q", "-m", "first"]);
+        folder
     }
 }
 
-impl Said {
-    /// Returns the operations that the answer names.
+impl DiagnoseResult {
+    /// Returns the S3 operations that the report lists as failed.
     pub(crate) fn operations(&self) -> Vec<&str> {
         self.json["operations"].as_array().unwrap().iter().map(|operation| operation.as_str().unwrap()).collect()
     }
 
-    /// Returns what was seen of the one place.
+    /// Returns the probe's summary for the first location.
     pub(crate) fn summary(&self) -> &str {
         self.json["places"][0]["summary"].as_str().unwrap()
     }

@@ -1,51 +1,77 @@
-//! Certificates that speak against the server, made by the test, and sides that do not agree on whether to encrypt.
+//! TLS failures: invalid server certificates, and a client and server that disagree on `http` or `https`.
 
 use serde_json::json;
 
-use super::Case;
-use super::reach::sound;
-use crate::bed::Bed;
-use crate::certificate::{Authority, Pair, Period};
-use crate::minio::Setup;
+use super::StorageCase;
+use super::start_minio;
+use crate::testbed::Testbed;
+use crate::testbed::certificate::{CertificateAndKey, TestCa, Validity};
+use crate::testbed::s3_server::S3Options;
 
-/// The address of every server here.
-const HERE: &[&str] = &["127.0.0.1"];
+const LOOPBACK: &[&str] = &["127.0.0.1"];
 
-/// Returns a server that shows a certificate.
-fn showing(bed: &Bed, name: &'static str, certificate: Pair) -> crate::minio::Minio {
-    sound(bed, name, Setup { certificate: Some(certificate), ..Setup::default() })
+fn start_tls_minio(
+    testbed: &Testbed,
+    name: &'static str,
+    certificate: CertificateAndKey,
+) -> crate::testbed::s3_server::S3Server {
+    start_minio(testbed, name, S3Options { certificate: Some(certificate), ..S3Options::default() })
 }
 
-pub(crate) fn a_certificate_that_nobody_can_trust_calls_for_no_other_place(bed: &Bed) {
-    let folder = bed.folder("storage-tls");
-    let authority = Authority::new(&folder);
+pub(crate) fn recommends_no_failover_for_tls_errors(testbed: &Testbed) {
+    let folder = testbed.folder("storage-tls");
+    let authority = TestCa::new(&folder);
     let ca = folder.join("ca.crt").display().to_string();
     let bundle = json!({"name": "minio-ca", "key": "ca.crt"});
-    let good = showing(bed, "tls-good", authority.serving(HERE, Period::Now));
-    let known =
-        |what, endpoint: &str| Case::new(bed, what, endpoint).s3("caBundle", &bundle).words(&["--ca-file", &ca]);
-    let said = known("a certificate of a known authority", &good.endpoint()).is("Healthy", "nothing");
-    assert!(said.summary().contains("; certificate until "), "{}", said.summary());
-    Case::new(bed, "an authority that nobody knows", &good.endpoint()).is("TlsUnknownCa", "fix-wiring");
-    let unread =
-        Case::new(bed, "an authority whose certificate was not read", &good.endpoint()).s3("caBundle", &bundle);
-    let said = unread.is("CannotTell", "look-further");
-    assert!(said.summary().contains("no right tried"), "{}", said.summary());
-    let alone = showing(bed, "tls-alone", Authority::alone(HERE));
-    Case::new(bed, "a certificate signed by itself", &alone.endpoint()).is("TlsUnknownCa", "fix-wiring");
-    Case::new(bed, "the same, unverified", &alone.endpoint()).unverified().is("Healthy", "nothing");
-    let expired = showing(bed, "tls-expired", authority.serving(HERE, Period::Over));
-    known("an expired certificate", &expired.endpoint()).is("TlsExpired", "fix-wiring");
-    let unread = Case::new(bed, "an expired one, its authority not read", &expired.endpoint()).s3("caBundle", &bundle);
-    unread.is("TlsExpired", "fix-wiring");
-    Case::new(bed, "an expired one, unverified", &expired.endpoint()).unverified().is("Healthy", "nothing");
-    let early = showing(bed, "tls-early", authority.serving(HERE, Period::ToCome));
-    known("a certificate that is not valid yet", &early.endpoint()).is("ClockSkew", "fix-wiring");
-    let other = showing(bed, "tls-other", authority.serving(&["minio.other.example"], Period::Now));
-    known("a certificate for another name", &other.endpoint()).is("TlsNameMismatch", "fix-wiring");
-    let plain = good.endpoint().replace("https:", "http:");
-    Case::new(bed, "http where the server speaks https", &plain).is("TlsPlainHttp", "fix-wiring");
-    let minio = sound(bed, "tls-none", Setup::default());
+    let valid = start_tls_minio(testbed, "tls-good", authority.issue_server_certificate(LOOPBACK, Validity::Current));
+    let case_with_ca = |description, endpoint: &str| {
+        StorageCase::new(testbed, description, endpoint).s3("caBundle", &bundle).args(&["--ca-file", &ca])
+    };
+    let result =
+        case_with_ca("a certificate of a known authority", &valid.endpoint()).assert_diagnosis("Healthy", "nothing");
+    assert!(result.summary().contains("; certificate until "), "{}", result.summary());
+    StorageCase::new(testbed, "an unknown CA", &valid.endpoint()).assert_diagnosis("TlsUnknownCa", "fix-wiring");
+
+    let without_ca_file = StorageCase::new(testbed, "an authority whose certificate was not read", &valid.endpoint())
+        .s3("caBundle", &bundle);
+    let result = without_ca_file.assert_diagnosis("CannotTell", "look-further");
+    assert!(result.summary().contains("no right tried"), "{}", result.summary());
+
+    let self_signed = start_tls_minio(testbed, "tls-alone", TestCa::self_signed(LOOPBACK));
+    StorageCase::new(testbed, "a self-signed certificate", &self_signed.endpoint())
+        .assert_diagnosis("TlsUnknownCa", "fix-wiring");
+    StorageCase::new(testbed, "the same, unverified", &self_signed.endpoint())
+        .skip_tls_verification()
+        .assert_diagnosis("Healthy", "nothing");
+
+    let expired =
+        start_tls_minio(testbed, "tls-expired", authority.issue_server_certificate(LOOPBACK, Validity::Expired));
+    case_with_ca("an expired certificate", &expired.endpoint()).assert_diagnosis("TlsExpired", "fix-wiring");
+    let without_ca_file = StorageCase::new(testbed, "an expired one, its authority not read", &expired.endpoint())
+        .s3("caBundle", &bundle);
+    without_ca_file.assert_diagnosis("TlsExpired", "fix-wiring");
+    StorageCase::new(testbed, "an expired one, unverified", &expired.endpoint())
+        .skip_tls_verification()
+        .assert_diagnosis("Healthy", "nothing");
+
+    let not_yet_valid =
+        start_tls_minio(testbed, "tls-early", authority.issue_server_certificate(LOOPBACK, Validity::NotYetValid));
+    case_with_ca("a certificate that is not valid yet", &not_yet_valid.endpoint())
+        .assert_diagnosis("ClockSkew", "fix-wiring");
+
+    let wrong_name = start_tls_minio(
+        testbed,
+        "tls-other",
+        authority.issue_server_certificate(&["minio.other.example"], Validity::Current),
+    );
+    case_with_ca("a certificate for another name", &wrong_name.endpoint())
+        .assert_diagnosis("TlsNameMismatch", "fix-wiring");
+
+    let plain = valid.endpoint().replace("https:", "http:");
+    StorageCase::new(testbed, "http where the server speaks https", &plain)
+        .assert_diagnosis("TlsPlainHttp", "fix-wiring");
+    let minio = start_minio(testbed, "tls-none", S3Options::default());
     let encrypted = minio.endpoint().replace("http:", "https:");
-    Case::new(bed, "https where the server speaks http", &encrypted).is("TlsPlainHttp", "fix-wiring");
+    StorageCase::new(testbed, "https where the server speaks http", &encrypted)
+        .assert_diagnosis("TlsPlainHttp", "fix-wiring");
 }

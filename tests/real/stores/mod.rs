@@ -1,50 +1,48 @@
-//! Which S3 servers take the backups of this database, and with which region: each that is here is asked as a person asks before
-//! a move. Prints the table of `docs/leaving-minio.md`, whose rows have to say the same.
+//! Checks each row of the table in `docs/leaving-minio.md`, which says what different S3 servers support.
 
-mod asked;
-mod release;
+mod probe;
+mod version;
 
-use asked::Asked;
+use crate::testbed::Testbed;
+use crate::testbed::s3_server::S3Options;
+use crate::testbed::s3_software::S3Software;
+use probe::StoreCapabilities;
+use version::detect_version;
 
-use crate::bed::Bed;
-use crate::minio::Setup;
-use crate::program;
-use crate::software::Software::{self, Garage, Minio, Seaweed, Versity};
-use crate::support::skip::skip;
+const CUSTOM_REGION: &str = "eu-lab";
 
-/// The region of a server that is told to have one of its own.
-const REGION: &str = "eu-lab";
-/// Variables of a server's environment.
-type Variables = &'static [(&'static str, &'static str)];
-/// The servers, as the table calls them.
-const STORES: [(&str, Software, Variables); 6] = [
-    ("SeaweedFS", Seaweed, &[]),
-    ("Garage", Garage, &[]),
-    ("VersityGW", Versity, &[("VGW_REGION", REGION)]),
-    ("VersityGW with `--nometa`", Versity, &[("VGW_REGION", REGION), ("VGW_META_NONE", "true")]),
-    ("MinIO", Minio, &[]),
-    ("MinIO with `MINIO_SITE_REGION`", Minio, &[("MINIO_SITE_REGION", REGION)]),
-];
-/// The head of the table.
-const HEAD: [&str; 2] = ["| Storage | Version | Takes | `region` to write |", "| --- | --- | --- | --- |"];
+pub(crate) fn minio_matches_the_documented_table(testbed: &Testbed) {
+    check_row(testbed, "MinIO", S3Software::Minio, &[]);
+    check_row(testbed, "MinIO with `MINIO_SITE_REGION`", S3Software::Minio, &[("MINIO_SITE_REGION", CUSTOM_REGION)]);
+}
 
-#[expect(clippy::print_stdout, reason = "the table is what the run is for")]
-pub(crate) fn the_table_of_stores_says_what_was_measured(bed: &Bed) {
-    let mut table: Vec<String> = HEAD.map(str::to_owned).to_vec();
-    for (name, software, variables) in STORES {
-        if program::path(software.program()).is_none() {
-            // The others come from elsewhere.
-            let need = matches!(software, Minio | Versity).then_some("testbed");
-            skip(need, "the table of stores", &format!("{name}, no program `{}`", software.program()));
-            continue;
-        }
-        let environment = variables.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
-        let store = bed.minio(name, Setup { environment, software, ..Setup::default() });
-        let Asked { takes, region } = Asked::of(bed, name, &store);
-        table.push(format!("| {name} | {} | {takes} | {region} |", release::of(bed, software)));
-    }
-    println!("{}", table.join("\n"));
+pub(crate) fn versitygw_matches_the_documented_table(testbed: &Testbed) {
+    let region = ("VGW_REGION", CUSTOM_REGION);
+    check_row(testbed, "VersityGW", S3Software::Versity, &[region]);
+    check_row(testbed, "VersityGW with `--nometa`", S3Software::Versity, &[region, ("VGW_META_NONE", "true")]);
+}
+
+pub(crate) fn seaweedfs_matches_the_documented_table(testbed: &Testbed) {
+    check_row(testbed, "SeaweedFS", S3Software::Seaweed, &[]);
+}
+
+pub(crate) fn garage_matches_the_documented_table(testbed: &Testbed) {
+    check_row(testbed, "Garage", S3Software::Garage, &[]);
+}
+
+/// Starts and probes a server, prints its table row, and asserts that the page contains that row.
+#[expect(clippy::print_stdout, reason = "the printed row is used to update the page")]
+fn check_row(testbed: &Testbed, name: &'static str, software: S3Software, variables: &[(&'static str, &str)]) {
+    let environment = variables.iter().map(|(name, value)| (*name, (*value).to_owned())).collect();
+    let server = testbed.start_s3(name, S3Options { environment, software, ..S3Options::default() });
+
+    let StoreCapabilities { accepts, region } = StoreCapabilities::measure(testbed, name, &server);
+    let row = format!("| {name} | {} | {accepts} | {region} |", detect_version(testbed, software));
+    println!("{row}");
+
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/leaving-minio.md")).unwrap();
-    table.retain(|row| !page.lines().any(|line| line == row));
-    assert!(table.is_empty(), "docs/leaving-minio.md does not have these rows:\n{}", table.join("\n"));
+    let header = "| Storage | Version | Takes | `region` to write |";
+    for expected in [header, "| --- | --- | --- | --- |", &row] {
+        assert!(page.lines().any(|line| line == expected), "docs/leaving-minio.md lacks this row:\n{expected}");
+    }
 }

@@ -1,86 +1,115 @@
 #!/bin/sh
-# Builds one program of the testbed, once per content of its module, outside the checkout, and prints its path.
-# usage: build.sh [--built] NAME; with --built it builds nothing and fails where the program is not there.
-# The modules' go.mod and go.sum pin every source. What a program reads from its module's folder lies beside it.
+# Builds one program from a pinned Go module in this folder, unless it is in the user's cache already, and prints its path.
+#
+# usage: build.sh [--built] NAME
+#   --built  Build nothing, and fail if the program is missing.
+#
+# The cache key is a hash of the module's go.mod, go.sum and local sources.
 set -eu
-here=$(cd "$(dirname "$0")" && pwd)
-build=yes
-[ "${1-}" != --built ] || { build=no; shift; }
+tools=$(cd "$(dirname "$0")" && pwd)
+
+find_only=no
+if [ "${1-}" = --built ]; then
+    find_only=yes
+    shift
+fi
 name=${1:?usage: build.sh [--built] NAME}
-# own: our sources, part of the hash. beside: what to copy from the module's folder.
-cgo=0 tags= flags='-s -w' own= from= beside= modules=go
+
+# Each program sets `module` (a folder here) and `package` (the Go package to build), and may override these:
+modfile=go       # the name of the .mod and .sum files
+local_sources='' # Go files in the module's folder
+upstream=''      # the Go module that contains the assets
+assets=''        # CRDs or templates to copy into the folder `beside`, next to the program
+cgo=0
+tags=''
+ldflags='-s -w'
+
 case "$name" in
-    etcd) module=etcd source=go.etcd.io/etcd/server/v3 ;;
+    etcd) module=etcd package=go.etcd.io/etcd/server/v3 ;;
     kube-apiserver | kube-controller-manager | kube-scheduler | kubectl)
-        module=k8s source=k8s.io/kubernetes/cmd/$name
-        # Without these, client and server call themselves v0.0.0-master+$Format:%H$, which kubectl cannot parse.
-        version=$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes \(v[0-9.]*\).*/\1/p' "$here/k8s/go.mod" | head -1)
+        module=k8s package=k8s.io/kubernetes/cmd/$name
+        # Without these, the programs report the version v0.0.0-master+$Format:%H$, which kubectl cannot parse.
+        version=$(sed -n 's/^[[:space:]]*k8s\.io\/kubernetes \(v[0-9.]*\).*/\1/p' "$tools/k8s/go.mod" | head -1)
         minor=${version#v1.}
         stamp=k8s.io/component-base/version
-        flags="$flags -X $stamp.gitVersion=$version -X $stamp.gitMajor=1 -X $stamp.gitMinor=${minor%%.*} -X $stamp.gitTreeState=clean -X $stamp.buildDate=1970-01-01T00:00:00Z" ;;
+        ldflags="$ldflags -X $stamp.gitVersion=$version -X $stamp.gitMajor=1 -X $stamp.gitMinor=${minor%%.*} -X $stamp.gitTreeState=clean -X $stamp.buildDate=1970-01-01T00:00:00Z" ;;
     kustomize-controller | source-controller)
-        module=$name source=github.com/fluxcd/$name from=$source beside=config/crd/bases ;;
+        module=$name package=github.com/fluxcd/$name upstream=$package assets=config/crd/bases ;;
     argocd)
-        module=argo-cd source=github.com/argoproj/argo-cd/v3/cmd
-        from=github.com/argoproj/argo-cd/v3 beside='manifests/crds manifests/base/config hack/git-verify-wrapper.sh' ;;
-    redis) module=argo-cd source=./redis own=redis/main.go ;;
+        module=argo-cd package=github.com/argoproj/argo-cd/v3/cmd
+        upstream=github.com/argoproj/argo-cd/v3 assets='manifests/crds manifests/base/config hack/git-verify-wrapper.sh' ;;
+    redis) module=argo-cd package=./redis local_sources=redis/main.go ;;
     gitea)
-        module=gitea source=code.gitea.io/gitea cgo=1 tags='sqlite sqlite_unlock_notify' flags="$flags -X main.Version=1.26.0"
-        from=$source beside='templates options' ;;
-    minio | mc) module=$name source=github.com/minio/$name ;;
-    versitygw) module=$name source=github.com/versity/versitygw/cmd/versitygw ;;
-    sops) module=sops source=github.com/getsops/sops/v3/cmd/sops ;;
-    age-keygen) module=sops source=filippo.io/age/cmd/age-keygen ;;
-    kubeseal) module=sealed-secrets source=github.com/bitnami/sealed-secrets/cmd/kubeseal ;;
+        module=gitea package=code.gitea.io/gitea cgo=1 tags='sqlite sqlite_unlock_notify' ldflags="$ldflags -X main.Version=1.26.0"
+        upstream=$package assets='templates options' ;;
+    minio | mc) module=$name package=github.com/minio/$name ;;
+    versitygw) module=$name package=github.com/versity/versitygw/cmd/versitygw ;;
+    sops) module=sops package=github.com/getsops/sops/v3/cmd/sops ;;
+    age-keygen) module=sops package=filippo.io/age/cmd/age-keygen ;;
+    kubeseal) module=sealed-secrets package=github.com/bitnami/sealed-secrets/cmd/kubeseal ;;
     sealed-secrets)
-        module=sealed-secrets from=github.com/bitnami/sealed-secrets source=$from/cmd/controller
-        beside=helm/sealed-secrets/crds ;;
-    rclone) module=rclone source=. own=main.go ;;
-    kwok) module=kwok source=sigs.k8s.io/kwok/cmd/kwok from=sigs.k8s.io/kwok beside='kustomize/crd/bases kustomize/stage' ;;
+        module=sealed-secrets upstream=github.com/bitnami/sealed-secrets package=$upstream/cmd/controller
+        assets=helm/sealed-secrets/crds ;;
+    rclone) module=rclone package=. local_sources=main.go ;;
+    kwok) module=kwok package=sigs.k8s.io/kwok/cmd/kwok upstream=sigs.k8s.io/kwok assets='kustomize/crd/bases kustomize/stage' ;;
     pxc-operator)
-        module=pxc-operator from=github.com/percona/percona-xtradb-cluster-operator source=$from/cmd/manager
-        beside=deploy/crd.yaml ;;
+        module='pxc-operator' upstream=github.com/percona/percona-xtradb-cluster-operator package=$upstream/cmd/manager
+        assets=deploy/crd.yaml ;;
     kustomize | oracle | oracle-5.8)
-        module=kustomize source=sigs.k8s.io/kustomize/kustomize/v5 own=oracle/main.go
-        # The oracle is the batch form of the same libraries: many folders built in one process.
-        [ "$name" = kustomize ] || source=./oracle
-        [ "$name" != oracle-5.8 ] || modules=go-5.8
-        flags="$flags -X sigs.k8s.io/kustomize/api/provenance.version=kustomize/v5.6.0" ;;
-    *) echo "build.sh: no program is called $name" >&2; exit 2 ;;
+        module=kustomize package=sigs.k8s.io/kustomize/kustomize/v5 local_sources=oracle/main.go
+        # The oracle uses kustomize's libraries to build many folders in one process.
+        [ "$name" = kustomize ] || package=./oracle
+        [ "$name" != oracle-5.8 ] || modfile='go-5.8'
+        ldflags="$ldflags -X sigs.k8s.io/kustomize/api/provenance.version=kustomize/v5.6.0" ;;
+    *) echo "build.sh: there is no pinned build of $name" >&2; exit 2 ;;
 esac
-# A module builds in three quarters of the time if nothing is inlined. What benchmarks time beside leeward is built as by its makers.
+
+# Disabling inlining saves a quarter of the build time. Programs that benchmarks compare leeward with keep it.
 case "$name" in
-    kubectl | mc | kustomize | oracle*) inlining= ;;
-    *) inlining=-gcflags=all=-l ;;
+    kubectl | mc | kustomize | oracle*) gcflags='' ;;
+    *) gcflags='all=-l' ;;
 esac
-cd "$here/$module"
+
+cd "$tools/$module"
 # shellcheck disable=SC2086 # a list of files
-hash=$(cat "$modules.mod" "$modules.sum" $own | sha256sum | cut -c1-16)
+hash=$(cat "$modfile.mod" "$modfile.sum" $local_sources | sha256sum | cut -c1-16)
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/leeward-testbed/$module-$hash
-# The program comes last: where it is, everything beside it is.
-if [ ! -x "$cache/$name" ] || { [ -n "$beside" ] && [ ! -d "$cache/beside" ]; }; then
-    [ "$build" = yes ] || exit 1
-    go=$("$here/go.sh")
+
+# Both steps write under a temporary name first, so an interrupted run leaves no partial result.
+copy_assets() {
+    "$go" mod download "$upstream"
+    folder=$("$go" list -mod=readonly -m -f '{{.Dir}}' "$upstream")
+
+    rm -rf "$cache/beside.new"
+    for asset in $assets; do
+        mkdir -p "$cache/beside.new/$(dirname "$asset")"
+        cp -r "$folder/$asset" "$cache/beside.new/$asset"
+    done
+
+    # Files in Go's module cache are neither writable nor executable.
+    chmod -R u+w "$cache/beside.new"
+    find "$cache/beside.new" -name '*.sh' -exec chmod +x {} +
+
+    rm -rf "$cache/beside"
+    mv "$cache/beside.new" "$cache/beside"
+}
+
+compile() {
+    CGO_ENABLED=$cgo "$go" build -modfile="$modfile.mod" -mod=readonly -trimpath ${gcflags:+"-gcflags=$gcflags"} \
+        -tags "$tags" -ldflags "$ldflags" -o "$cache/$name.new.$$" "$package"
+    mv "$cache/$name.new.$$" "$cache/$name"
+}
+
+if [ ! -x "$cache/$name" ] || { [ -n "$assets" ] && [ ! -d "$cache/beside" ]; }; then
+    [ "$find_only" = no ] || exit 1
+
+    echo "building $name" >&2
+    started=$(date +%s)
+    go=$("$tools/go.sh")
     mkdir -p "$cache"
-    if [ -n "$beside" ]; then
-        "$go" mod download "$from" >&2
-        folder=$("$go" list -mod=readonly -m -f '{{.Dir}}' "$from")
-        rm -rf "$cache/beside.new"
-        for part in $beside; do
-            mkdir -p "$cache/beside.new/$(dirname "$part")"
-            cp -r "$folder/$part" "$cache/beside.new/$part"
-        done
-        chmod -R u+w "$cache/beside.new"
-        # Go modules keep no right to run a file.
-        find "$cache/beside.new" -name '*.sh' -exec chmod +x {} +
-        rm -rf "$cache/beside"
-        mv "$cache/beside.new" "$cache/beside"
-    fi
-    if [ ! -x "$cache/$name" ]; then
-        # shellcheck disable=SC2086 # a flag or none
-        CGO_ENABLED=$cgo "$go" build -modfile="$modules.mod" -mod=readonly -trimpath $inlining -tags "$tags" -ldflags "$flags" \
-            -o "$cache/$name.new.$$" "$source" >&2
-        mv "$cache/$name.new.$$" "$cache/$name"
-    fi
+
+    [ -z "$assets" ] || copy_assets >&2
+    [ -x "$cache/$name" ] || compile >&2
+    echo "built $name in $(($(date +%s) - started)) s" >&2
 fi
 echo "$cache/$name"

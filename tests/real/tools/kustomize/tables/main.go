@@ -1,5 +1,5 @@
-// Writes kustomize/src/tables/merge_schema.txt from the OpenAPI document built into kyaml.
-// Run in this folder's module: go run ./tables > ../../../../kustomize/src/tables/merge_schema.txt
+// Writes crates/kustomize/src/tables/merge_schema.txt from the OpenAPI document built into kyaml.
+// Run in this folder's module: go run ./tables > ../../../../crates/kustomize/src/tables/merge_schema.txt
 package main
 
 import (

@@ -1,0 +1,224 @@
+//! Runs the script of `leeward backups --copy-to` with the real rclone and kubectl, from MinIO (with a private CA) to
+//! `VersityGW`. The `.md5` object marks a backup as complete, so an incomplete copy must not have one.
+
+use std::path::Path;
+use std::process::Output;
+
+use serde_json::{Value, json};
+
+use crate::testbed::Testbed;
+use crate::testbed::certificate::{TestCa, Validity};
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::process::search_path;
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
+use crate::testbed::s3_software::S3Software;
+use crate::testbed::{program, pxc_objects};
+
+/// The namespace of the cluster.
+const NAMESPACE: &str = "copied";
+/// The credentials for the old storage. At first they cannot read every object.
+const READER: [&str; 2] = ["reader", "sesame-only-on-loopback"];
+
+/// A chunk that only the backup of day 21 has.
+const SECOND_CHUNK: &str = "ibdata1.00000000000000000001";
+
+/// Returns the key prefix of the backup of a day.
+fn backup_prefix(day: &str) -> String {
+    format!("c1-2026-11-{day}-03:00:00-full")
+}
+
+/// Returns a successful Backup on the old storage. That of day 20 was made with `verifyTLS: false`.
+fn backup(day: &str, old: &S3Server) -> Value {
+    let verifies_tls = day != "20";
+    let mut s3 = storage(old, "pxc-a/c1", "old-keys")["s3"].take();
+    if !verifies_tls {
+        s3["caBundle"].take();
+    }
+    json!({
+        "apiVersion": "pxc.percona.com/v1", "kind": "PerconaXtraDBClusterBackup",
+        "metadata": {"name": format!("b{day}"), "namespace": NAMESPACE, "finalizers": ["percona.com/delete-backup"]},
+        "spec": {"pxcCluster": "c1", "storageName": "old"},
+        "status": {"state": "Succeeded", "completed": "2026-11-22T03:07:00Z", "storageName": "old",
+            "destination": format!("s3://pxc-a/c1/{}", backup_prefix(day)), "s3": s3, "verifyTLS": verifies_tls},
+    })
+}
+
+/// Returns an entry of `storages`.
+pub(crate) fn storage(server: &S3Server, bucket: &str, secret: &str) -> Value {
+    let mut s3 =
+        json!({"bucket": bucket, "endpointUrl": server.endpoint(), "region": "us-east-1", "credentialsSecret": secret});
+    if server.endpoint().starts_with("https") {
+        s3["caBundle"] = json!({"name": "old-ca", "key": "ca.crt"});
+    }
+    json!({"type": "s3", "verifyTLS": true, "s3": s3})
+}
+
+/// Uploads three backups in xbcloud's layout, and some binlogs. One chunk is streamed, so the server has no MD5 for it.
+fn upload_backups(old: &S3Server) {
+    let chunk = |text: &str| text.repeat(4000).into_bytes();
+    let folder = old.folder("filled");
+    let write = |key: &str, bytes: &[u8]| {
+        let file = folder.join(key);
+        std::fs::create_dir_all(file.parent().unwrap()).unwrap();
+        std::fs::write(file, bytes).unwrap();
+    };
+    for day in ["20", "21", "22"] {
+        let name = backup_prefix(day);
+        for (suffix, bytes) in [
+            ("/ibdata1.00000000000000000000", chunk("one")),
+            ("/mysql/events_errors#p0 ö.sdi.00000000000000000000", b"{}".to_vec()),
+            (".sst_info/sst_info.00000000000000000000", b"[sst]".to_vec()),
+            (".pitr-not-ready", b"x".to_vec()),
+            (".md5", chunk("0123456789abcdef")),
+            // This key starts with the backup's prefix (`-fuller`), but is not part of the backup.
+            ("er/not-of-it", b"other".to_vec()),
+        ] {
+            write(&format!("{name}{suffix}"), &bytes);
+        }
+    }
+    for key in ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set", "last-binlog-set-a"] {
+        write(key, key.as_bytes());
+    }
+    old.create_bucket("pxc-a").unwrap();
+    old.mc(&["mirror", &folder.display().to_string(), "it/pxc-a/c1"]).unwrap();
+    old.put("pxc-a", &format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21")), &chunk("two")).unwrap();
+}
+
+/// Lets [`READER`] read every object except `denied_key`.
+fn allow_all_except(old: &S3Server, denied_key: &str) {
+    let allow = json!({"Effect": "Allow", "Action": ["s3:*"], "Resource": ["arn:aws:s3:::*"]});
+    let deny =
+        json!({"Effect": "Deny", "Action": ["s3:GetObject"], "Resource": [format!("arn:aws:s3:::pxc-a/{denied_key}")]});
+    old.set_policy("reads", &json!([allow, deny])).unwrap();
+}
+
+/// Creates the cluster with its Secrets and Backups.
+fn create_cluster(cluster: &ControlPlane, old: &S3Server, new: &S3Server, ca: &str) {
+    let secret = |name: &str, data: Value| {
+        let metadata = json!({"name": name, "namespace": NAMESPACE});
+        json!({"apiVersion": "v1", "kind": "Secret", "metadata": metadata, "stringData": data}).to_string()
+    };
+    let keys = |[access, secret]: [&str; 2]| json!({"AWS_ACCESS_KEY_ID": access, "AWS_SECRET_ACCESS_KEY": secret});
+    let mut sample = pxc_objects::sample_cluster(NAMESPACE);
+    sample["metadata"]["name"] = "c1".into();
+    sample["spec"]["backup"] = json!({
+        "image": "backup",
+        "storages": {
+            "old": storage(old, "pxc-a/c1", "old-keys"),
+            "old-empty": storage(old, "pxc-a/nothing", "old-keys"),
+            "new": storage(new, "pxc-b/c1", "new-keys"),
+            "new-binlogs": storage(new, "pxc-b/c1/binlogs", "new-keys"),
+        },
+        "schedule": [{"name": "daily", "schedule": "0 3 * * *", "storageName": "new"}],
+        "pitr": {"enabled": true, "storageName": "new-binlogs"},
+    });
+    cluster.create_namespace(NAMESPACE).unwrap();
+    let secrets = [secret("old-keys", keys(READER)), secret("new-keys", keys([ROOT_USER, ROOT_SECRET]))];
+    for object in secrets.into_iter().chain([secret("old-ca", json!({"ca.crt": ca})), sample.to_string()]) {
+        cluster.apply(&object).unwrap();
+    }
+    for day in ["20", "21", "22"] {
+        pxc_objects::create_backup(cluster, &backup(day, old));
+    }
+}
+
+/// Runs `copy.sh` with tracing, and asserts that it prints no secret key.
+pub(crate) fn run_copy_script(testbed: &Testbed, folder: &Path) -> Output {
+    let folders =
+        ["rclone", "kubectl"].map(|name| program::path(name).unwrap().parent().unwrap().display().to_string());
+    let path = [folders.join(":"), search_path()].join(":");
+    let mut sh = testbed.command("sh");
+    sh.args(["-x", "copy.sh"])
+        .current_dir(folder)
+        .env("PATH", path)
+        .env("KUBECONFIG", testbed.kubernetes().kubeconfig());
+    let output = sh.output().unwrap();
+    let messages = format!("{output:?}");
+    assert!([ROOT_SECRET, READER[1]].iter().all(|key| !messages.contains(key)), "{messages}");
+    output
+}
+
+/// Lists the copied objects that start with `prefix`, relative to the folder `copies`.
+fn list_copies(new: &S3Server, copies: &str, prefix: &str) -> Vec<String> {
+    let objects = new.objects("pxc-b", &format!("{copies}/{prefix}")).unwrap();
+    objects.into_iter().map(|(key, _)| key[copies.len() + 1..].to_owned()).collect()
+}
+
+/// Compares the objects of a backup with their copies byte for byte, and returns how many there are.
+fn assert_copies_match(old: &S3Server, new: &S3Server, copies: &str, name: &str) -> usize {
+    let originals = old.objects("pxc-a", &format!("c1/{name}")).unwrap();
+    let keys =
+        originals.into_iter().map(|(key, _)| key["c1/".len()..].to_owned()).filter(|key| !key.contains("fuller"));
+    let keys: Vec<String> = keys.collect();
+    assert_eq!(keys, list_copies(new, copies, name));
+    for key in &keys {
+        let from = format!("it/pxc-a/c1/{key}");
+        let to = format!("it/pxc-b/{copies}/{key}");
+        assert_eq!(old.mc(&["cat", &from]).unwrap(), new.mc(&["cat", &to]).unwrap(), "{key}");
+    }
+    keys.len()
+}
+
+pub(crate) fn marks_only_complete_copies_and_resumes_on_a_rerun(testbed: &Testbed) {
+    let cluster = testbed.kubernetes();
+    pxc_objects::install_crds(cluster);
+
+    let folder = testbed.folder("copied");
+    let authority = TestCa::new(&testbed.folder("copied-pki"));
+    let certificate = Some(authority.issue_server_certificate(&["127.0.0.1"], Validity::Current));
+    let old = testbed.start_s3("copied-old", S3Options { certificate, ..S3Options::default() });
+    let new = testbed.start_s3("copied-new", S3Options { software: S3Software::Versity, ..S3Options::default() });
+    upload_backups(&old);
+    new.create_bucket("pxc-b").unwrap();
+
+    let unreadable = format!("c1/{}/{SECOND_CHUNK}", backup_prefix("21"));
+    allow_all_except(&old, &unreadable);
+    old.create_user(READER[0], READER[1], "reads").unwrap();
+    create_cluster(cluster, &old, &new, &std::fs::read_to_string(testbed.folder("copied-pki").join("ca.crt")).unwrap());
+
+    let uid = cluster.kubectl(&["get", "pxc/c1", "-n", NAMESPACE, "-o=jsonpath={.metadata.uid}"]).unwrap();
+    let copies = format!("c1/copies/copied/c1/{uid}/old");
+    let kubeconfig = cluster.kubeconfig().display().to_string();
+    let flags = ["backups", "--cluster", "copied/c1", "--kubeconfig", &kubeconfig, "--copy-to", "new"];
+    let printed = testbed.leeward(&folder).args(flags).output().unwrap();
+    assert_eq!(printed.status.code(), Some(0), "{printed:?}");
+    std::fs::write(folder.join("copy.sh"), &printed.stdout).unwrap();
+
+    // The backup of day 21 has an unreadable chunk, and that of day 22 is being deleted. Neither may get its `.md5`.
+    cluster.kubectl(&["delete", "pxc-backup", "b22", "-n", NAMESPACE, "--wait=false"]).unwrap();
+    let first = run_copy_script(testbed, &folder);
+    assert_eq!(first.status.code(), Some(1), "{first:?}");
+    for (day, is_complete) in [("20", true), ("21", false), ("22", false)] {
+        let name = backup_prefix(day);
+        let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml"));
+        let keys = list_copies(&new, &copies, &name);
+        assert_eq!(keys.contains(&format!("{name}.md5")), is_complete, "{keys:?} {first:?}");
+        assert!(keys.contains(&format!("{name}/ibdata1.00000000000000000000")), "{keys:?} {first:?}");
+        assert_eq!(restore.exists(), is_complete, "{first:?}");
+    }
+
+    // With full read access, a second run completes the backup of day 21.
+    allow_all_except(&old, "no-such-object");
+    let second = run_copy_script(testbed, &folder);
+    let messages = String::from_utf8_lossy(&second.stderr).into_owned();
+    assert!(messages.contains("b22 is being deleted") && messages.contains("\n1 not copied"), "{second:?}");
+    for (day, count) in [("20", 5), ("21", 6)] {
+        assert_eq!(assert_copies_match(&old, &new, &copies, &backup_prefix(day)), count);
+        let restore = folder.join(format!("restores/copied/c1/{uid}/b{day}.yaml")).display().to_string();
+        cluster.kubectl(&["create", "--dry-run=server", "--validate=strict", "-f", &restore]).unwrap();
+    }
+    assert_eq!(list_copies(&new, &copies, "binlog_"), ["binlog_1763800000_a", "binlog_1763800000_a-gtid-set"]);
+    assert_eq!(new.objects("pxc-b", "c1/binlogs").unwrap(), [], "the collector's location");
+    cluster
+        .kubectl(&[
+            "patch",
+            "pxc-backup",
+            "b22",
+            "-n",
+            NAMESPACE,
+            "--type=merge",
+            "-p",
+            r#"{"metadata":{"finalizers":[]}}"#,
+        ])
+        .unwrap();
+}

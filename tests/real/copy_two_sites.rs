@@ -1,0 +1,90 @@
+//! Copies the backups of two sites to one storage. Their clusters and backups have the same names, and must not mix.
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+
+use crate::copy_script::{run_copy_script, storage};
+use crate::support::two_sites::{SITES, succeeded_backup};
+use crate::testbed::Testbed;
+use crate::testbed::pxc_objects;
+use crate::testbed::s3_server::{S3Options, S3Server};
+
+const NAMESPACE: &str = "copied-sites";
+const ACCESS_KEY: &str = "prefix-only";
+const SECRET_KEY: &str = "secret-on-loopback";
+/// The folder that earlier releases copied to.
+const LEGACY_FOLDER: &str = "new/copies/copied-sites/db/old";
+
+/// Writes a backup and a binlog whose content is the name of the site.
+fn write_backup(minio: &S3Server, folder: &str, site: &str) {
+    for key in ["db-1-full/ibdata1.0", "db-1-full.md5", "binlog_1", "binlog_1-gtid-set"] {
+        minio.put("pxc", &format!("{folder}/{key}"), site.as_bytes()).unwrap();
+    }
+}
+
+/// Creates a key that may access objects below the folders, but no object with the name of a folder.
+fn create_prefix_key(testbed: &Testbed, minio: &S3Server) {
+    let folders = ["eu", "us", "new"].map(|folder| format!("arn:aws:s3:::pxc/{folder}/*"));
+    let statements = json!([
+        {"Effect": "Allow", "Action": ["s3:ListBucket"], "Resource": ["arn:aws:s3:::pxc"]},
+        {"Effect": "Allow", "Action": ["s3:GetObject", "s3:PutObject"], "Resource": folders},
+    ]);
+    minio.set_policy("folders", &statements).unwrap();
+    minio.create_user(ACCESS_KEY, SECRET_KEY, "folders").unwrap();
+
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys", "namespace": NAMESPACE},
+        "stringData": {"AWS_ACCESS_KEY_ID": ACCESS_KEY, "AWS_SECRET_ACCESS_KEY": SECRET_KEY},
+    });
+    testbed.kubernetes().apply(&secret.to_string()).unwrap();
+}
+
+/// Creates the cluster of a site, copies its backups, and deletes it. Returns the folder with its restore manifests.
+fn copy_site(testbed: &Testbed, minio: &S3Server, site: &str, folder: &Path) -> PathBuf {
+    let kubernetes = testbed.kubernetes();
+    let mut cluster = pxc_objects::sample_cluster(NAMESPACE);
+    cluster["spec"]["backup"]["storages"] =
+        json!({"old": storage(minio, &format!("pxc/{site}"), "keys"), "new": storage(minio, "pxc/new", "keys")});
+    kubernetes.apply(&cluster.to_string()).unwrap();
+
+    write_backup(minio, site, site);
+    pxc_objects::create_backup(kubernetes, &succeeded_backup(&cluster, "old"));
+
+    let line = format!("backups --cluster {NAMESPACE}/db --context bed --storage old --copy-to new");
+    let printed = testbed.leeward(folder).args(line.split(' ')).output().unwrap();
+    assert!(printed.status.success(), "{printed:?}");
+    std::fs::write(folder.join("copy.sh"), printed.stdout).unwrap();
+    let copied = run_copy_script(testbed, folder);
+    assert!(copied.status.success(), "{copied:?}");
+
+    let uid = kubernetes.kubectl(&["get", "pxc/db", "-n", NAMESPACE, "-o=jsonpath={.metadata.uid}"]).unwrap();
+    kubernetes.kubectl(&["delete", "pxc/db", "pxc-backup/old", "-n", NAMESPACE]).unwrap();
+    folder.join(format!("restores/{NAMESPACE}/db/{uid}"))
+}
+
+fn read_field(file: &Path, pointer: &str) -> String {
+    let manifest: Value = serde_yaml::from_slice(&std::fs::read(file).unwrap()).unwrap();
+    manifest.pointer(pointer).unwrap().as_str().unwrap().to_owned()
+}
+
+pub(crate) fn each_restore_reads_the_data_of_its_own_cluster(testbed: &Testbed) {
+    pxc_objects::install_crds(testbed.kubernetes());
+
+    testbed.kubernetes().create_namespace(NAMESPACE).unwrap();
+    let minio = testbed.start_s3("copied-sites-minio", S3Options::default());
+    minio.create_bucket("pxc").unwrap();
+    create_prefix_key(testbed, &minio);
+    write_backup(&minio, LEGACY_FOLDER, "us");
+
+    let restores = SITES.map(|site| copy_site(testbed, &minio, site, &testbed.folder(NAMESPACE)));
+
+    for (site, restores) in SITES.into_iter().zip(restores) {
+        let backup = read_field(&restores.join("old.yaml"), "/spec/backupSource/destination").replace("s3://", "");
+        let binlogs = read_field(&restores.join("binlogs-old.yaml"), "/pitr/backupSource/s3/bucket");
+        for object in [format!("it/{backup}/ibdata1.0"), format!("it/{binlogs}/binlog_1")] {
+            assert_eq!(minio.mc(&["cat", &object]).unwrap(), site);
+            assert_eq!(object.contains(LEGACY_FOLDER), site == "us", "{object}");
+        }
+    }
+}

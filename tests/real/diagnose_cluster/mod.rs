@@ -1,0 +1,138 @@
+//! Tests `diagnose --cluster` on the Backups, Jobs and pods that the real operator creates.
+//!
+//! Pods are simulated: the tests give them logs from `tests/fixtures/logs` and end them. No storage runs, so `diagnose`
+//! gets `--no-probe`.
+
+mod fixture;
+pub(crate) mod rbac;
+
+use serde_json::json;
+
+use crate::testbed::Testbed;
+use crate::testbed::operator::START_TIMEOUT;
+use crate::testbed::pxc_cluster::PxcCluster;
+use crate::testbed::wait::wait_until;
+use fixture::{read_log_fixture, storage_at, with_endpoint};
+
+/// Each cause with the name of a log fixture for it. An empty name selects the first one.
+const CAUSES: [(&str, &str); 8] = [
+    ("EndpointUnreachable", "aws-refused-1.19"),
+    ("AccessKeyUnknown", "aws-1.17"),
+    ("StorageFull", ""),
+    ("TlsUnknownCa", ""),
+    ("AccessDenied", ""),
+    ("BucketMissing", ""),
+    ("QuorumLost", ""),
+    ("DatabaseSide", "donor"),
+];
+
+pub(crate) fn finds_the_cause_in_the_logs_of_failed_pods(testbed: &Testbed) {
+    let address = |number: usize| format!("127.0.0.1:{}", number + 1);
+    let storages: serde_json::Map<_, _> =
+        (0..CAUSES.len()).map(|number| (format!("s{number}"), storage_at(&address(number)))).collect();
+    let pxc = PxcCluster::create_ready(
+        testbed,
+        &json!({"backoffLimit": 0, "storages": storages, "pitr": {"enabled": false}}),
+    );
+    for number in 0..CAUSES.len() {
+        pxc.create_backup(&format!("b{number}"), &format!("s{number}"));
+    }
+    for (number, (cause, excerpt)) in CAUSES.iter().enumerate() {
+        pxc.fail_backup(&format!("b{number}"), &with_endpoint(&address(number), &read_log_fixture(cause, excerpt)));
+    }
+    for (number, (cause, _)) in CAUSES.iter().enumerate() {
+        let name = format!("b{number}");
+        let storage = format!("s{number}");
+        pxc.operator.wait_for_backup(&pxc.namespace, &name, "Failed").unwrap();
+        let output = pxc.diagnose(&["--storage", &storage]);
+        assert_eq!(output.json("/cause"), *cause, "{output:?}");
+        let source = output.json("/evidence/0/source");
+        assert!(source.as_str().unwrap().starts_with(&format!("pod xb-{name}-")), "{source}");
+        let since = [output.json("/site/since/failed"), output.json("/site/storages/0")];
+        assert_eq!((since, output.code), ([json!(1), json!(storage)], 0));
+    }
+    let output = pxc.diagnose(&[]);
+    let elsewhere = output.json("/elsewhere");
+    assert_eq!(elsewhere.as_array().unwrap().len(), CAUSES.len() - 1, "{elsewhere}");
+
+    // A later successful backup marks the failure as over.
+    pxc.create_backup("again", "s0");
+    pxc.complete_backup("again");
+    let output = pxc.diagnose(&["--storage", "s0"]);
+    assert_eq!(
+        (output.json("/cause"), output.json("/over/0/cause")),
+        (json!("Healthy"), json!(CAUSES[0].0)),
+        "{output:?}"
+    );
+}
+
+pub(crate) fn reports_a_crashing_collector_and_its_effects(testbed: &Testbed) {
+    let pxc = PxcCluster::create_ready(testbed, &json!({}));
+    // The operator runs commands in the collector only after the first backup.
+    pxc.create_backup("good", "minio");
+    pxc.complete_backup("good");
+
+    let collector = pxc.operator.wait_for_collector(&pxc.namespace).unwrap();
+    pxc.operator
+        .set_pod_log(
+            &collector,
+            &with_endpoint("127.0.0.1:1", &read_log_fixture("EndpointUnreachable", "pitr-refused")),
+        )
+        .unwrap();
+    pxc.operator.crash_collector(&collector).unwrap();
+    pxc.operator.wait_for_cluster(&pxc.namespace, "error").unwrap();
+
+    let output = pxc.diagnose(&[]);
+    assert_eq!((output.json("/cause"), output.code), (json!("EndpointUnreachable"), 0), "{output:?}");
+    let source = output.json("/evidence/0/source");
+    assert!(source.as_str().unwrap().contains(", container pitr"), "{source}");
+    let findings = output.json("/site/findings");
+    let ids: Vec<_> = findings.as_array().unwrap().iter().map(|finding| finding["id"].as_str().unwrap()).collect();
+    assert_eq!(ids, ["collector-down", "not-ready", "messages-stale"], "{findings}");
+}
+
+pub(crate) fn explains_why_a_pod_cannot_start(testbed: &Testbed) {
+    let mut unplaced = storage_at("127.0.0.1:2");
+    unplaced["nodeSelector"] = json!({"disk": "none"});
+    let mut keyless = storage_at("127.0.0.1:3");
+    keyless["s3"]["credentialsSecret"] = "no-keys".into();
+    let pxc = PxcCluster::create_ready(
+        testbed,
+        &json!({"storages": {"unplaced": unplaced, "keyless": keyless}, "pitr": {"enabled": false}}),
+    );
+    pxc.create_backup("unplaced", "unplaced");
+    pxc.create_backup("keyless", "keyless");
+
+    let pod = pxc.backup_pod("keyless");
+    pxc.set_container_waiting(&pod, "CreateContainerConfigError", "secret \"no-keys\" not found");
+    let output = pxc.diagnose(&["--storage", "keyless"]);
+    assert_eq!(
+        (output.json("/cause"), output.json("/confidence")),
+        (json!("SecretMissing"), json!("certain")),
+        "{output:?}"
+    );
+
+    // This message comes from the real scheduler.
+    let unschedulable = wait_until(START_TIMEOUT, || {
+        let output = pxc.diagnose(&["--storage", "unplaced"]);
+        if output.json("/cause") == "VolumeUnschedulable" { Ok(output) } else { Err(format!("{output:?}")) }
+    });
+    let output = unschedulable.unwrap();
+    let text = output.json("/evidence/0/text");
+    assert!(text.as_str().unwrap().contains("nodes are available"), "{output:?}");
+}
+
+pub(crate) fn saved_evidence_gives_the_same_report_offline(testbed: &Testbed) {
+    let pxc = PxcCluster::create_ready(testbed, &json!({"backoffLimit": 0, "pitr": {"enabled": false}}));
+    pxc.create_backup("one", "minio");
+    pxc.fail_backup("one", &read_log_fixture("AccessKeyUnknown", "aws-1.17"));
+    pxc.operator.wait_for_backup(&pxc.namespace, "one", "Failed").unwrap();
+
+    let folder = testbed.folder(&format!("saved-{}", pxc.namespace));
+    let saved = folder.join("bundle").display().to_string();
+    let first = pxc.diagnose(&["--save", &saved]);
+    assert_eq!(first.json("/cause"), "AccessKeyUnknown", "{first:?}");
+
+    let again = pxc.run_leeward(&["diagnose", "--evidence", &saved, "--format", "json"]);
+    assert_eq!(again.stdout, first.stdout);
+}

@@ -1,0 +1,51 @@
+//! The operator's retention counts backups by schedule name, regardless of their storage.
+//! This is why leeward renames a schedule when it fails it over.
+
+use serde_json::{Value, json};
+
+use super::{failed_storage, healthy_storage, schedule};
+use crate::testbed::Testbed;
+use crate::testbed::pxc_cluster::{PxcCluster, SCHEDULE_TIMEOUT, is_from_schedule, object_name};
+
+/// Moves two schedules to new storages. The one that keeps its name deletes its last good backup on the old storage.
+pub(super) fn same_name(testbed: &Testbed) {
+    let every_minute = "* * * * *";
+    // Disable the binlog collector, so that only retention has an effect.
+    let backup_patch = json!({
+        "pitr": {"enabled": false},
+        "schedule": [schedule("kept", every_minute, "minio"), schedule("moved", every_minute, "third")],
+        "storages": {
+            "third": failed_storage("third"), "one": healthy_storage("elsewhere/kept"), "other": healthy_storage("elsewhere/moved"),
+        },
+    });
+    let pxc = PxcCluster::create_ready(testbed, &backup_patch);
+
+    let plan = pxc.assert_plan_warns(&json!({}), &["--storage", "minio", "--to", "minio-b"], "retention-frozen");
+    let changes = plan.report["clusters"][0]["changes"].as_array().unwrap();
+    let moves: Vec<&Value> = changes.iter().filter(|change| change["kind"] == "move-schedule").collect();
+    assert!(moves.len() == 2 && moves.iter().all(|change| change["now"] != change["was"]), "{moves:?}");
+    let old_backups = ["kept", "moved"].map(|schedule| {
+        let backup = pxc.wait_for_scheduled_backup(schedule, if schedule == "kept" { "minio" } else { "third" });
+        object_name(&pxc.complete_backup(object_name(&backup))).to_owned()
+    });
+    pxc.patch_backup_spec(
+        &json!({"schedule": [schedule("kept", every_minute, "one"), schedule("moved-inc", every_minute, "other")]}),
+    );
+    pxc.wait_until_reconciled();
+    for (schedule, storage) in [("kept", "one"), ("moved-inc", "other")] {
+        pxc.complete_backup(object_name(&pxc.wait_for_scheduled_backup(schedule, storage)));
+    }
+    let is_old_backup_deleted = |backups: &[Value]| {
+        backups.iter().any(|backup| object_name(backup) == old_backups[0] && is_terminating(backup)).then_some(())
+    };
+    pxc.poll_backups(SCHEDULE_TIMEOUT, is_old_backup_deleted);
+
+    // That deletion completes once the old storage is back. The renamed schedule keeps its old backup.
+    let backups = pxc.backups();
+    let kept = backups.iter().find(|backup| object_name(backup) == old_backups[1]).unwrap();
+    assert!(is_from_schedule(kept, "moved") && !is_terminating(kept), "{kept}");
+}
+
+fn is_terminating(object: &Value) -> bool {
+    object["metadata"].get("deletionTimestamp").is_some()
+}

@@ -1,0 +1,228 @@
+//! The environment of an incident: the storages A and B, a cluster that backs up to A, its repository on Gitea, and Flux.
+
+use std::process::Command;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::testbed::Testbed;
+use crate::testbed::flux::kustomization;
+use crate::testbed::gitea::{FileTree, GiteaRepo};
+use crate::testbed::operator::CLUSTER;
+use crate::testbed::pxc_cluster::PxcCluster;
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Options, S3Server};
+use crate::testbed::s3_software::S3Software;
+use crate::testbed::wait::wait_until;
+
+/// The bucket of each storage.
+pub(super) const BUCKET: &str = "pxc";
+/// The access key and secret key of a user with full access.
+const KEY: [&str; 2] = ["backups", "sesame-only-on-loopback"];
+
+/// A schedule on A: its name, its cron expression, and the number of backups to retain.
+pub(super) type ScheduleSpec = (&'static str, &'static str, u8);
+/// The schedule for tests that create only on-demand backups.
+pub(super) const DAILY: [ScheduleSpec; 1] = [("daily", "0 3 * * *", 2)];
+
+pub(super) struct IncidentEnv<'a> {
+    pub(super) testbed: &'a Testbed,
+    /// The original storage.
+    pub(super) storage_a: S3Server,
+    /// The storage that the backups move to.
+    pub(super) storage_b: S3Server,
+    pub(super) pxc: PxcCluster<'a>,
+    pub(super) repository: GiteaRepo<'a>,
+}
+
+impl<'a> IncidentEnv<'a> {
+    /// Starts both storages, deploys a cluster through Flux, and waits until it is ready.
+    pub(super) fn start(
+        testbed: &'a Testbed,
+        names: [&'static str; 2],
+        options_b: S3Options,
+        schedules: &[ScheduleSpec],
+    ) -> Self {
+        let key_b = if options_b.software == S3Software::Versity { [ROOT_USER, ROOT_SECRET] } else { KEY };
+        let storage_a = start_storage(testbed, names[0], S3Options::default());
+        let storage_b = start_storage(testbed, names[1], options_b);
+
+        let single_node = json!({"size": 1});
+        let mut backup_patch = json!({"storages": {"minio": null, "minio-a-binlogs": s3(&storage_a, "/binlogs")}, "schedule": [],
+            "pitr": {"enabled": true, "storageName": "minio-a-binlogs", "timeBetweenUploads": 60, "timeoutSeconds": 3600}});
+        for (name, cron, count) in schedules {
+            // Schedules that fire at the same time need separate locations.
+            let suffix = if *name == "daily" { String::new() } else { format!("-{name}") };
+            let retention = json!({"type": "count", "count": count, "deleteFromStorage": true});
+            let schedule = json!({"name": name, "schedule": cron, "storageName": format!("minio-a{suffix}"), "retention": retention});
+            backup_patch["schedule"].as_array_mut().unwrap().push(schedule);
+            backup_patch["storages"][format!("minio-a{suffix}")] = s3(&storage_a, &suffix.replace('-', "/"));
+        }
+        let flags = json!({"pxcSize": true, "proxySize": true});
+        let mut pxc =
+            PxcCluster::new(testbed, &json!({"pxc": single_node, "haproxy": single_node, "unsafeFlags": flags}));
+        pxc.manifest["spec"]["backup"]["storages"] = json!({});
+        crate::testbed::merge_patch::merge_patch(&mut pxc.manifest["spec"]["backup"], &backup_patch);
+        pxc.manifest["spec"]["backup"]["storages"].as_object_mut().unwrap().remove("minio");
+        for (name, keys) in [("minio-a-keys", KEY), ("minio-b-keys", key_b)] {
+            let [key, secret] = [("AWS_ACCESS_KEY_ID", keys[0]), ("AWS_SECRET_ACCESS_KEY", keys[1])]
+                .map(|(name, value)| format!("--from-literal={name}={value}"));
+            let create = ["create", "secret", "generic", name, "-n", &pxc.namespace, &key, &secret];
+            pxc.operator.kubernetes.kubectl(&create).unwrap();
+        }
+        let repository = testbed.gitea().create_repository(&format!("story-{}", pxc.namespace)).unwrap();
+        let source = json!({
+            "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
+            "metadata": {"name": repository.name, "namespace": "flux-system"}, "spec": {"url": repository.url()},
+        });
+        let files: FileTree = [
+            ("flux/pxc.yaml".to_owned(), format!("{}\n---\n{source}\n", kustomization(&repository, "pxc"))),
+            ("leeward.yaml".to_owned(), targets(&storage_b)),
+            ("pxc/kustomization.yaml".to_owned(), "resources: [cluster.yaml]\n".to_owned()),
+            ("pxc/cluster.yaml".to_owned(), serde_yaml::to_string(&pxc.manifest).unwrap()),
+        ]
+        .into();
+        let first = repository.push(&files, "first").unwrap();
+
+        let env = Self { testbed, storage_a, storage_b, pxc, repository };
+        testbed.operator_flux().deploy_folders(&env.repository, &["pxc"], &json!({})).unwrap();
+        env.reconcile(&first);
+        env.pxc.wait_until_reconciled();
+        env.fetch();
+        env
+    }
+
+    /// Returns the value for `--cluster`.
+    pub(super) fn cluster_id(&self) -> String {
+        format!("{}/{CLUSTER}", self.pxc.namespace)
+    }
+
+    /// Returns the number of Backups, of objects on A, and of objects on B. A stopped storage counts as empty.
+    pub(super) fn counts(&self) -> (usize, usize, usize) {
+        let count_objects = |minio: &S3Server| minio.objects(BUCKET, "").map_or(0, |objects| objects.len());
+        (self.pxc.backups().len(), count_objects(&self.storage_a), count_objects(&self.storage_b))
+    }
+
+    /// Returns a `leeward` command that runs in the work tree, with access to Gitea and the cluster.
+    pub(super) fn leeward(&self, args: &[&str]) -> Command {
+        let mut command = self.testbed.command(env!("CARGO_BIN_EXE_leeward"));
+        for role in ["AUTHOR", "COMMITTER"] {
+            command.env(format!("GIT_{role}_NAME"), "bot").env(format!("GIT_{role}_EMAIL"), "bot@example.test");
+        }
+        command
+            .env("GITEA_TOKEN", self.testbed.gitea().token())
+            .env("KUBECONFIG", self.pxc.operator.kubernetes.kubeconfig());
+        command.current_dir(self.repository.folder()).args(args);
+        command
+    }
+
+    /// Runs leeward, asserts its exit code and that it prints no secret, and returns its JSON report.
+    pub(super) fn run_json(&self, args: &[&str], code: i32) -> Value {
+        let output = self.leeward(&[args, &["--format", "json"]].concat()).output().unwrap();
+        let printed =
+            format!("{}\n{}", String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+        assert_eq!(output.status.code(), Some(code), "leeward {args:?}: {printed}");
+        assert!(!printed.contains("sesame"), "leeward {args:?}: {printed}");
+        serde_json::from_slice(&output.stdout).unwrap()
+    }
+
+    /// Runs `propose --pr` and returns the number of the new pull request. The first stage includes a saved diagnosis.
+    pub(super) fn open_pull_request(&self, args: &[&str]) -> u64 {
+        let diagnosis = self.temp_file("diagnosis.json");
+        let mut flags = vec!["--no-sign", "--forge=gitea", "--pr"];
+        if diagnosis.exists() && !args.contains(&"--stage") {
+            flags.extend(["--diagnosis", diagnosis.to_str().unwrap()]);
+        }
+
+        let report = self.run_json(&[&["propose"], args, &flags].concat(), 0);
+        let pull = &report["proposal"]["pull_request"];
+        assert_eq!(pull["operation"], json!("created"), "{report:#}");
+        pull["number"].as_u64().unwrap()
+    }
+
+    /// Asserts that the preview of a stage's branch changes one object and deletes none.
+    pub(super) fn assert_preview(&self, stage: &str) -> Value {
+        let branch = format!("{}/{stage}", self.branch_prefix());
+        let report = self.run_json(&["preview", "--head", &branch], 1);
+        assert_eq!((&report["summary"]["change"], &report["summary"]["delete"]), (&json!(1), &json!(0)), "{report:#}");
+        report
+    }
+
+    /// Runs the `kubectl` lines of a script.
+    pub(super) fn run_kubectl_lines(&self, script: &str) {
+        let lines: Vec<&str> = script.lines().filter(|line| line.starts_with("kubectl ")).collect();
+        assert!(!lines.is_empty(), "{script}");
+        for line in lines {
+            self.pxc.run_shell(line.trim_end_matches(['&', '|']));
+        }
+    }
+
+    /// Merges a pull request on the forge, and waits until Flux has applied it.
+    pub(super) fn merge_and_reconcile(&self, number: u64) {
+        self.merge(number);
+        self.reconcile(&self.repository.git(&["rev-parse", "origin/main"]).unwrap());
+    }
+
+    /// Merges a pull request on the forge.
+    pub(super) fn merge(&self, number: u64) {
+        let path = format!("{}/pulls/{number}/merge", self.repository.api_path());
+        let merge = || self.testbed.gitea().api("POST", &path, Some(&json!({"Do": "merge"})));
+        wait_until(Duration::from_secs(30), merge).unwrap();
+        self.fetch();
+    }
+
+    /// Returns the stage of the only incident, which `status` reads from Git.
+    pub(super) fn stage(&self) -> Value {
+        let report = self.run_json(&["status"], 0);
+        assert_eq!(report["incidents"].as_array().map(Vec::len), Some(1), "{report:#}");
+        report["incidents"][0]["stage"].clone()
+    }
+
+    /// Returns the path of a temporary file outside the repository.
+    pub(super) fn temp_file(&self, name: &str) -> std::path::PathBuf {
+        self.testbed.folder(&format!("story-files-{}", self.pxc.namespace)).join(name)
+    }
+
+    /// Returns the common prefix of the incident's branches.
+    pub(super) fn branch_prefix(&self) -> String {
+        let list = self.repository.git(&["branch", "--list", "leeward/*", "--format=%(refname:short)"]).unwrap();
+        list.lines().next().unwrap().rsplit_once('/').unwrap().0.to_owned()
+    }
+
+    fn fetch(&self) {
+        self.repository.git(&["fetch", "-q", "origin"]).unwrap();
+    }
+
+    /// Waits until Flux has applied a revision.
+    pub(super) fn reconcile(&self, revision: &str) {
+        assert_eq!(self.testbed.operator_flux().reconcile(&self.repository, revision).unwrap()["pxc"], Ok(()));
+    }
+}
+
+/// Starts a storage with its bucket and key.
+fn start_storage(testbed: &Testbed, name: &'static str, setup: S3Options) -> S3Server {
+    let has_users = setup.software == S3Software::Minio;
+    let minio = testbed.start_s3(name, setup);
+    minio.create_bucket(BUCKET).unwrap();
+    if has_users {
+        minio.create_user(KEY[0], KEY[1], "readwrite").unwrap();
+    }
+    minio
+}
+
+/// Returns an entry of `spec.backup.storages` for A.
+fn s3(minio: &S3Server, prefix: &str) -> Value {
+    let s3 = json!({
+        "bucket": format!("{BUCKET}{prefix}"), "endpointUrl": minio.endpoint(), "credentialsSecret": "minio-a-keys",
+        "region": "us-east-1",
+    });
+    json!({"type": "s3", "s3": s3})
+}
+
+/// Returns a `leeward.yaml` with B as the failover target.
+fn targets(minio: &S3Server) -> String {
+    let target = json!({
+        "type": "s3", "endpoint": minio.endpoint(), "bucket": BUCKET, "prefix": "dr", "region": "us-east-1",
+        "credentialsSecret": "minio-b-keys",
+    });
+    json!({"version": 1, "targets": {"minio-b": target}}).to_string()
+}

@@ -1,0 +1,74 @@
+//! Runs tests, and the cases within one test, in parallel.
+
+use std::sync::{Arc, Condvar, Mutex};
+use std::thread;
+
+/// Starts tests in a fixed order, and limits how many run at the same time.
+pub(crate) struct StartQueue {
+    next_position: usize,
+    gate: Arc<QueueGate>,
+}
+
+struct QueueGate {
+    /// Tickets with a lower position may start. Each finished test adds one.
+    admitted: Mutex<usize>,
+    changed: Condvar,
+}
+
+/// A position in a [`StartQueue`]. Dropping it, also during a panic, admits the next test.
+pub(crate) struct Ticket {
+    position: usize,
+    gate: Arc<QueueGate>,
+}
+
+impl StartQueue {
+    pub(crate) fn new(limit: usize) -> Self {
+        let gate = QueueGate { admitted: Mutex::new(limit), changed: Condvar::new() };
+        Self { next_position: 0, gate: Arc::new(gate) }
+    }
+
+    pub(crate) fn take_ticket(&mut self) -> Ticket {
+        let ticket = Ticket { position: self.next_position, gate: Arc::clone(&self.gate) };
+        self.next_position += 1;
+        ticket
+    }
+}
+
+impl Ticket {
+    /// Blocks until this ticket's test may start.
+    pub(crate) fn wait(&self) {
+        let mut admitted = self.gate.admitted.lock().unwrap();
+        while *admitted <= self.position {
+            admitted = self.gate.changed.wait(admitted).unwrap();
+        }
+    }
+}
+
+impl Drop for Ticket {
+    fn drop(&mut self) {
+        *self.gate.admitted.lock().unwrap() += 1;
+        self.gate.changed.notify_all();
+    }
+}
+
+/// Runs all named cases at the same time, and then panics with the names of those that failed.
+pub(crate) fn run_cases<T: Sync>(cases: &[(&str, T)], run: impl Fn(&T) + Sync) {
+    let mut failed = Vec::new();
+
+    thread::scope(|scope| {
+        let mut threads = Vec::new();
+        for (name, case) in cases {
+            // A panic message includes the name of its thread.
+            let builder = thread::Builder::new().name((*name).to_owned());
+            threads.push((name, builder.spawn_scoped(scope, || run(case)).unwrap()));
+        }
+
+        for (name, thread) in threads {
+            if thread.join().is_err() {
+                failed.push(name);
+            }
+        }
+    });
+
+    assert!(failed.is_empty(), "failed cases: {failed:?}");
+}

@@ -1,0 +1,165 @@
+//! Tests `preview --dry-run server`, which shows field ownership and server-side defaults.
+//!
+//! Each test then really applies the change and compares the result with the preview.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use super::environment::{PreviewEnv, PreviewOutput};
+use super::repository::{ChangeRepo, controller_objects, deployed_files};
+use crate::testbed::Testbed;
+use crate::testbed::wait::wait_until;
+
+/// How long admission control may take to see a new object.
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(30);
+/// The namespace and folder of the test of defaults.
+const NAMESPACE: &str = "filled";
+
+fn config_map(namespace: &str, value: &str) -> Value {
+    json!({
+        "apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "owned", "namespace": namespace}, "data": {"word": value},
+    })
+}
+
+fn preview(env: &PreviewEnv, change: &ChangeRepo, dry_run: &str, format: &str) -> PreviewOutput {
+    env.preview(change, &["--dry-run", dry_run, "--format", format])
+}
+
+/// Returns the objects of all roots in a JSON report.
+fn reported_objects(output: &PreviewOutput) -> Vec<Value> {
+    let report: Value = serde_json::from_str(&output.stdout).unwrap_or_else(|_| panic!("{}", output.transcript()));
+    report["roots"].as_array().unwrap().iter().flat_map(|root| root["objects"].as_array().unwrap().clone()).collect()
+}
+
+pub(crate) fn predicts_that_the_controller_overwrites_another_field_manager(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    let server_side = ["apply", "--server-side", "-f", "-", "--field-manager"];
+    let cases = [
+        ("flux", [&server_side[..], &["kustomize-controller"]].concat()),
+        ("argocd-ssa", [&server_side[..], &["argocd-controller"]].concat()),
+        ("argocd", vec!["apply", "-f", "-", "--field-manager", "argocd-controller"]),
+    ];
+    for (controller, apply) in cases {
+        let namespace = format!("owned-{controller}");
+        env.kubernetes.create_namespace(&namespace).unwrap();
+        env.deploy(&controller_objects(controller, &namespace));
+
+        // The controller applies the object, and then the field manager `hand` takes over its field.
+        let [old, hand, new] = ["old", "hand", "new"].map(|value| config_map(&namespace, value));
+        env.kubernetes.kubectl_with_input(&apply, &old.to_string()).unwrap();
+        let by_hand = [&server_side[..], &["hand", "--force-conflicts"]].concat();
+        env.kubernetes.kubectl_with_input(&by_hand, &hand.to_string()).unwrap();
+
+        let tree = |object: &Value| deployed_files(controller, &namespace, std::slice::from_ref(object));
+        let change = ChangeRepo::new(env.folder(&namespace), &tree(&old), &tree(&new));
+        let dry_run = preview(env, &change, "server", "text");
+        insta::assert_snapshot!(format!("owned_{controller}"), mask_date(&dry_run.transcript()));
+
+        let new = new.to_string();
+        let result = if controller == "argocd" {
+            // Client-side apply ignores field ownership.
+            env.kubernetes.kubectl_with_input(&apply, &new)
+        } else {
+            let refused = env.kubernetes.kubectl_with_input(&apply, &new).unwrap_err();
+            assert!(refused.contains(r#"conflict with "hand""#), "{refused}");
+            env.kubernetes.kubectl_with_input(&[&apply[..], &["--force-conflicts"]].concat(), &new)
+        };
+        assert!(result.is_ok(), "{result:?}");
+        let live = env.kubernetes.get(&["configmap", "owned", "-n", &namespace]).unwrap();
+        assert_eq!(live["data"], json!({"word": "new"}));
+    }
+}
+
+/// Replaces the date of the manual edit by `DAY`.
+fn mask_date(text: &str) -> String {
+    regex::Regex::new(r"\(hand, [0-9-]*").unwrap().replace_all(text, "(hand, DAY").into_owned()
+}
+
+/// Returns object metadata with Flux's ownership labels.
+fn flux_metadata(name: &str) -> Value {
+    let labels =
+        json!({"kustomize.toolkit.fluxcd.io/name": NAMESPACE, "kustomize.toolkit.fluxcd.io/namespace": NAMESPACE});
+    json!({"name": name, "namespace": NAMESPACE, "labels": labels})
+}
+
+/// Returns a Service with `spec` and a `HorizontalPodAutoscaler` with `behavior`. The server adds defaults to both.
+fn changed_objects(spec: &Value, behavior: &Value) -> [Value; 2] {
+    let mut service =
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": flux_metadata("reached"), "spec": spec});
+    service["spec"]["selector"] = json!({"app": "any"});
+    let target = json!({"apiVersion": "apps/v1", "kind": "Deployment", "name": "any"});
+    let scaler = json!({
+        "apiVersion": "autoscaling/v2", "kind": "HorizontalPodAutoscaler", "metadata": flux_metadata("scaler"),
+        "spec": {"scaleTargetRef": target, "maxReplicas": 3, "behavior": behavior},
+    });
+    [service, scaler]
+}
+
+/// Returns the objects that the change adds: a Pod without resources, and a `NetworkPolicy` without `policyTypes`.
+fn added_objects() -> [Value; 2] {
+    [
+        json!({
+            "apiVersion": "v1", "kind": "Pod", "metadata": flux_metadata("limited"),
+            "spec": {"automountServiceAccountToken": false, "containers": [{"name": "one", "image": "registry.example/one:1"}]},
+        }),
+        json!({
+            "apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy", "metadata": flux_metadata("closed"), "spec": {"podSelector": {}},
+        }),
+    ]
+}
+
+pub(crate) fn shows_server_defaults_as_differences_from_the_prediction(testbed: &Testbed) {
+    let env = testbed.preview_env();
+    env.kubernetes.create_namespace(NAMESPACE).unwrap();
+    env.kubernetes.apply(LIMITS).unwrap();
+
+    let port = json!({"port": 3306, "protocol": "TCP", "targetPort": 3306});
+    let up = json!({"stabilizationWindowSeconds": 30});
+    let down = json!({"stabilizationWindowSeconds": 60});
+    let before = changed_objects(&json!({"ports": [port]}), &json!({"scaleUp": up}));
+    let mut node_port = json!({"type": "NodePort", "ports": [port]});
+    node_port["ports"][0]["nodePort"] = json!(30306);
+    let after = [changed_objects(&node_port, &json!({"scaleDown": down})), added_objects()].concat();
+
+    env.deploy(&controller_objects("flux", NAMESPACE));
+    env.deploy(&before);
+    let change = ChangeRepo::new(
+        env.folder(NAMESPACE),
+        &deployed_files("flux", NAMESPACE, &before),
+        &deployed_files("flux", NAMESPACE, &after),
+    );
+
+    // Pod admission sees the LimitRange and the ServiceAccount a moment later.
+    let settled = wait_until(SETTLE_TIMEOUT, || {
+        let output = preview(env, &change, "server", "json");
+        if output.code == 1 && output.stdout.contains("limit-ranger") { Ok(output) } else { Err(output.transcript()) }
+    });
+    let dry_run = settled.unwrap();
+    insta::assert_snapshot!("filled_predicted", preview(env, &change, "none", "text").transcript());
+    insta::assert_snapshot!("filled_asked", preview(env, &change, "server", "text").transcript());
+
+    env.deploy(&after);
+    for object in reported_objects(&dry_run) {
+        let kind = object["id"]["kind"].as_str().unwrap();
+        let name = object["id"]["name"].as_str().unwrap();
+        let differs = object["findings"].to_string().contains("prediction-differs");
+        assert_eq!(differs, kind != "HorizontalPodAutoscaler", "{object}");
+        let live = env.kubernetes.get(&[kind, name, "-n", NAMESPACE]).unwrap();
+        for change in object["effective"].as_array().unwrap() {
+            assert_eq!(live.pointer(change["pointer"].as_str().unwrap()), change.get("after"), "{kind}: {change}");
+        }
+    }
+}
+
+/// Default container resources, and the service account that pods need.
+const LIMITS: &str = "
+apiVersion: v1
+kind: LimitRange
+metadata: {name: limits, namespace: filled}
+spec: {limits: [{type: Container, default: {memory: 64Mi}, defaultRequest: {memory: 32Mi}}]}
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata: {name: default, namespace: filled}
+";

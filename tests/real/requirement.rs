@@ -1,0 +1,70 @@
+//! Checks whether this machine has the programs, data and permissions that a test needs.
+
+use std::process::Command;
+
+use crate::fidelity::is_full_run;
+use crate::support::data;
+use crate::testbed::program;
+
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Requirement {
+    /// Programs, by their names in `tools/install.sh`.
+    Programs(&'static [&'static str]),
+    /// Programs that always listen on all interfaces, and so may run only in a private network namespace.
+    IsolatedPrograms(&'static [&'static str]),
+    /// An API server of this minor version, such as `1.34`.
+    KubernetesVersion(&'static str),
+    /// The operator's CRDs and sample manifests in the shared test data.
+    OperatorFiles,
+    /// Permission to mount a filesystem in a private mount namespace.
+    Mounts,
+    /// `LEEWARD_FIDELITY=all`.
+    FullRun,
+}
+
+impl Requirement {
+    /// Fails with a description of the missing part.
+    pub(crate) fn check(self) -> Result<(), String> {
+        match self {
+            Self::Programs(names) => {
+                for name in names {
+                    require(program::path(name).is_some(), &format!("the program `{name}`"))?;
+                }
+                Ok(())
+            }
+            Self::IsolatedPrograms(names) => {
+                require(network_mode().as_deref() == Some("private"), "a private network namespace")?;
+                Self::Programs(names).check()
+            }
+            Self::KubernetesVersion(version) => require(has_api_server(version), &format!("Kubernetes {version}")),
+            Self::OperatorFiles => {
+                let folder = data::root().join("pxc-operator");
+                require(folder.is_dir(), &format!("`{}` (set LEEWARD_DATA)", folder.display()))
+            }
+            Self::Mounts => require(can_mount(), "permission to mount a tmpfs"),
+            Self::FullRun => require(is_full_run(), "LEEWARD_FIDELITY=all"),
+        }
+    }
+}
+
+/// Returns `private` or `shared`, as set by `tests/real/run`. Returns `None` under a plain `cargo test`.
+#[expect(clippy::disallowed_methods, reason = "the script passes this through the environment")]
+pub(crate) fn network_mode() -> Option<String> {
+    std::env::var("LEEWARD_TESTBED_NET").ok()
+}
+
+fn require(is_met: bool, description: &str) -> Result<(), String> {
+    if is_met { Ok(()) } else { Err(format!("needs {description}")) }
+}
+
+fn has_api_server(version: &str) -> bool {
+    let Some(server) = program::path("kube-apiserver") else { return false };
+    let output = Command::new(server).arg("--version").output();
+    output.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains(&format!("v{version}.")))
+}
+
+fn can_mount() -> bool {
+    let folder = tempfile::tempdir().unwrap();
+    let output = Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "none"]).arg(folder.path()).output();
+    output.is_ok_and(|output| output.status.success())
+}

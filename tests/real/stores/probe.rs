@@ -1,0 +1,84 @@
+//! Probes one S3 server with `diagnose --as-target`, with different regions, a missing bucket and wrong keys.
+
+use serde_json::{Value, json};
+
+use crate::testbed::Testbed;
+use crate::testbed::s3_server::{ROOT_SECRET, ROOT_USER, S3Server};
+use crate::testbed::sandbox::unique_number;
+
+const BUCKET: &str = "pxc";
+const MISSING_BUCKET: &str = "pxc-missing";
+/// The operations that only the binlog collector needs.
+const BINLOG_OPERATIONS: [&str; 3] = ["CreateMultipartUpload", "UploadPart", "CompleteMultipartUpload"];
+/// The region that a backup's `aws` CLI signs for if the storage sets none.
+const AWS_DEFAULT_REGION: &str = "us-west-2";
+
+/// The measured cells of a table row.
+pub(super) struct StoreCapabilities {
+    /// Whether the server accepts backups and binlogs.
+    pub(super) accepts: String,
+    /// The region that a storage must set: `any` or `its own`.
+    pub(super) region: &'static str,
+}
+
+impl StoreCapabilities {
+    /// Probes the server. Also asserts that leeward recognizes a missing bucket and wrong keys on it.
+    pub(super) fn measure(testbed: &Testbed, name: &str, store: &S3Server) -> Self {
+        store.create_bucket(BUCKET).unwrap();
+        let valid_key = [ROOT_USER, ROOT_SECRET];
+        let probe = |bucket: &str, keys, region| {
+            diagnose_target(testbed, &format!("{}/{bucket}", store.endpoint()), keys, region)
+        };
+
+        let recommended_region =
+            |region| probe(BUCKET, valid_key, region)["target"]["region"].as_str().unwrap().to_owned();
+        let default_region = recommended_region(None);
+        let signed_region = recommended_region(Some(AWS_DEFAULT_REGION));
+        let region = if default_region == signed_region { "its own" } else { "any" };
+        assert!(
+            region == "its own" || signed_region == AWS_DEFAULT_REGION,
+            "{name}: `{default_region}` and `{signed_region}`"
+        );
+        let accepts = describe_accepted(&probe(BUCKET, valid_key, Some(&signed_region)));
+        for (bucket, keys, cause) in [
+            (MISSING_BUCKET, valid_key, "BucketMissing"),
+            // SeaweedFS creates a bucket on the first write. This repeat shows that the first probe did not write.
+            (MISSING_BUCKET, valid_key, "BucketMissing"),
+            (BUCKET, ["nobody-here", ROOT_SECRET], "AccessKeyUnknown"),
+            (BUCKET, [ROOT_USER, "wrong-on-loopback-1"], "SecretKeyWrong"),
+        ] {
+            let report = probe(bucket, keys, Some(&signed_region));
+            assert_eq!(
+                (&report["cause"], &report["target"]["works"]),
+                (&json!(cause), &json!(false)),
+                "{name}: {report:#}"
+            );
+        }
+        Self { accepts, region }
+    }
+}
+
+fn describe_accepted(report: &Value) -> String {
+    let operations = report["operations"].as_array().unwrap();
+    let is_binlog_operation = |operation: &Value| BINLOG_OPERATIONS.iter().any(|known| operation == known);
+    if report["target"]["works"] == true {
+        "backups and binlogs".to_owned()
+    } else if !operations.is_empty() && operations.iter().all(is_binlog_operation) {
+        "backups, no binlogs".to_owned()
+    } else {
+        format!("nothing: `{}`", report["cause"].as_str().unwrap())
+    }
+}
+
+/// Runs `diagnose --as-target` with an access key and a secret key, and returns the JSON report.
+fn diagnose_target(testbed: &Testbed, url: &str, credentials: [&str; 2], region: Option<&str>) -> Value {
+    let [key, secret] = credentials;
+    let folder = testbed.folder(&format!("stores-{}", unique_number()));
+    std::fs::write(folder.join("keys.env"), format!("AWS_ACCESS_KEY_ID={key}\nAWS_SECRET_ACCESS_KEY={secret}\n"))
+        .unwrap();
+    let mut leeward = testbed.command(env!("CARGO_BIN_EXE_leeward"));
+    leeward.current_dir(folder).args(["diagnose", "--probe", url, "--as-target", "--credentials", "keys.env"]);
+    leeward.args(["--format", "json"]).args(region.iter().flat_map(|region| ["--region", region]));
+    let output = leeward.output().unwrap();
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|error| panic!("{url}: {error}: {output:?}"))
+}

@@ -1,0 +1,160 @@
+//! Starts the processes of Argo CD: repo-server, application-controller, its API server and a Redis substitute.
+
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::json;
+
+use crate::testbed::http_client::check_health;
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::process::{ServerProcess, program_command, search_path};
+use crate::testbed::program;
+use crate::testbed::sandbox::{Sandbox, free_port};
+
+const START_TIMEOUT: Duration = Duration::from_secs(90);
+pub(super) const NAMESPACE: &str = "argocd";
+
+pub(crate) struct ArgoCd {
+    server: ServerProcess,
+    controller: ServerProcess,
+    repo_server: ServerProcess,
+    cache: ServerProcess,
+    /// The port of `argocd-server`.
+    pub(super) port: u16,
+    /// The cluster that Argo CD runs on and deploys to.
+    pub(super) cluster: Arc<ControlPlane>,
+    pub(super) sandbox: Arc<Sandbox>,
+}
+
+impl ArgoCd {
+    /// Starts Argo CD on a cluster.
+    pub(crate) fn start(sandbox: &Arc<Sandbox>, cluster: &Arc<ControlPlane>) -> Result<Self, String> {
+        configure(cluster)?;
+        let [cache_port, repo_server_port, metrics_port, port, health_port] = [(); 5].map(|()| free_port());
+
+        let mut cache = program_command(sandbox, "redis")?;
+        cache.arg(format!("127.0.0.1:{cache_port}"));
+        let cache = ServerProcess::start(sandbox, "redis", cache)?;
+        let redis = format!("--redis=127.0.0.1:{cache_port}");
+
+        let mut repo_server = component_command(sandbox, cluster, "argocd-repo-server")?;
+        repo_server.args([
+            "--address=127.0.0.1",
+            "--metrics-address=127.0.0.1",
+            "--disable-tls",
+            // The default path works only with TLS.
+            "--client-ca-path=",
+            "--loglevel=warn",
+            &redis,
+        ]);
+        repo_server.args([format!("--port={repo_server_port}"), format!("--metrics-port={health_port}")]);
+        let mut repo_server = ServerProcess::start(sandbox, "argocd-repo-server", repo_server)?;
+        repo_server.wait_until_ready(START_TIMEOUT, || check_health(health_port, "/healthz?full=true"))?;
+        let client_args =
+            [redis, format!("--repo-server=127.0.0.1:{repo_server_port}"), "--repo-server-plaintext".to_owned()];
+        let cluster_args = [&format!("--kubeconfig={}", cluster.kubeconfig().display()), "--namespace=argocd"];
+        let mut controller = component_command(sandbox, cluster, "argocd-application-controller")?;
+        controller.args(cluster_args).args(&client_args).args([
+            "--app-resync=0",
+            "--self-heal-timeout-seconds=1",
+            "--loglevel=info",
+        ]);
+        controller.arg(format!("--metrics-port={metrics_port}"));
+        let mut controller = ServerProcess::start(sandbox, "argocd-application-controller", controller)?;
+
+        let mut server = component_command(sandbox, cluster, "argocd-server")?;
+        server.args(cluster_args).args(&client_args).args([
+            "--insecure",
+            "--disable-auth",
+            "--address=127.0.0.1",
+            "--loglevel=warn",
+        ]);
+        server.args([
+            "--metrics-address=127.0.0.1",
+            &format!("--metrics-port={}", free_port()),
+            &format!("--port={port}"),
+        ]);
+        let mut server = ServerProcess::start(sandbox, "argocd-server", server)?;
+
+        controller.wait_until_ready(START_TIMEOUT, || check_health(metrics_port, "/healthz"))?;
+        server.wait_until_ready(START_TIMEOUT, || check_health(port, "/healthz"))?;
+        Ok(Self {
+            server,
+            controller,
+            repo_server,
+            cache,
+            port,
+            cluster: Arc::clone(cluster),
+            sandbox: Arc::clone(sandbox),
+        })
+    }
+
+    /// Returns the name and the memory in MiB of each process.
+    pub(crate) fn memory_usage(&self) -> [(&'static str, u64); 4] {
+        [
+            self.server.memory_usage(),
+            self.controller.memory_usage(),
+            self.repo_server.memory_usage(),
+            self.cache.memory_usage(),
+        ]
+    }
+}
+
+/// Creates Argo CD's CRDs, its settings, and a project `default` that allows everything.
+fn configure(cluster: &ControlPlane) -> Result<(), String> {
+    let manifests =
+        program::assets("argocd").ok_or("no manifests of `argocd`: `tests/real/run` puts them beside it")?;
+    let crds = ["application", "appproject", "applicationset"];
+    let crds = crds.map(|name| manifests.join(format!("manifests/crds/{name}-crd.yaml")));
+    cluster.install_crds(&[&crds[0], &crds[1], &crds[2]])?;
+    cluster.create_namespace(NAMESPACE)?;
+
+    let names = ["cm", "cmd-params-cm", "gpg-keys-cm", "rbac-cm", "ssh-known-hosts-cm", "tls-certs-cm"];
+    let file = |name: &str| format!("--filename={}/manifests/base/config/argocd-{name}.yaml", manifests.display());
+    let files: Vec<String> = names.into_iter().map(file).collect();
+    let mut args = vec!["apply", "--server-side", "-n", NAMESPACE];
+    args.extend(files.iter().map(String::as_str));
+    cluster.kubectl(&args)?;
+    let secret = json!({
+        "apiVersion": "v1", "kind": "Secret",
+        "metadata": {"name": "argocd-secret", "namespace": NAMESPACE, "labels": {"app.kubernetes.io/part-of": "argocd"}},
+        "stringData": {"server.secretkey": "only-on-loopback"},
+    });
+    let project = json!({
+        "apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject", "metadata": {"name": "default", "namespace": NAMESPACE},
+        "spec": {
+            "sourceRepos": ["*"], "destinations": [{"namespace": "*", "server": "*"}],
+            "clusterResourceWhitelist": [{"group": "*", "kind": "*"}],
+        },
+    });
+    cluster.apply(&format!("{secret}\n---\n{project}")).map(drop)
+}
+
+/// Returns the command for one component. All components are one binary, which selects by `argv[0]`.
+fn component_command(sandbox: &Arc<Sandbox>, cluster: &ControlPlane, name: &str) -> Result<Command, String> {
+    let mut command = program_command(sandbox, "argocd")?;
+    command.arg0(name).env("PATH", argocd_search_path()).env("KUBECONFIG", cluster.kubeconfig());
+    command.env("ARGOCD_NAMESPACE", NAMESPACE).env("ARGOCD_FAKE_IN_CLUSTER", "true").env("ARGOCD_GPG_ENABLED", "false");
+    // Keep the testbed within the memory of a small machine.
+    command.env("GOMEMLIMIT", "200MiB").env("ARGOCD_SYNC_WAVE_DELAY", "0").env("ARGOCD_K8S_CLIENT_QPS", "500");
+    for (variable, folder) in [
+        ("ARGOCD_TLS_DATA_PATH", "argocd/tls"),
+        ("ARGOCD_SSH_DATA_PATH", "argocd/ssh"),
+        ("ARGOCD_GNUPGHOME", "argocd/gpg"),
+        ("ARGOCD_PLUGINSOCKFILEPATH", "argocd/plugins"),
+    ] {
+        command.env(variable, sandbox.folder(folder));
+    }
+    Ok(command)
+}
+
+/// Returns a `PATH` with `kustomize`, `argocd` and Argo CD's script that verifies Git signatures.
+pub(super) fn argocd_search_path() -> String {
+    let folders = ["kustomize", "argocd"].into_iter().filter_map(program::path);
+    let folders = folders.filter_map(|path| Some(path.parent()?.to_owned()));
+    let scripts = program::assets("argocd").map(|folder| folder.join("hack"));
+    let folders = folders.chain(scripts).map(|folder| folder.display().to_string());
+    folders.chain([search_path()]).collect::<Vec<_>>().join(":")
+}

@@ -1,0 +1,205 @@
+//! Runs Flux's source-controller and kustomize-controller, and makes them deploy folders of a Gitea repository.
+//!
+//! Each folder has its own `Kustomization`. All those of a repository are reconciled together, to save time.
+
+use std::collections::BTreeMap;
+use std::fmt::Write as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::testbed::gitea::GiteaRepo;
+use crate::testbed::http_client::check_health;
+use crate::testbed::kubernetes::ControlPlane;
+use crate::testbed::process::{ServerProcess, program_command};
+use crate::testbed::program;
+use crate::testbed::sandbox::{Sandbox, free_port, unique_number};
+use crate::testbed::wait::wait_until;
+
+const START_TIMEOUT: Duration = Duration::from_secs(90);
+const SETTLE_TIMEOUT: Duration = Duration::from_mins(2);
+const NAMESPACE: &str = "flux-system";
+/// The API path of the `Kustomizations`.
+const KUSTOMIZATIONS: &str = "kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations";
+/// The label with the name of the repository that a `Kustomization` deploys.
+const REPOSITORY_LABEL: &str = "testbed/follows";
+/// The field manager of the Flux CLI. A parent would remove a request that `kubectl` made under its own name.
+const FIELD_MANAGER: &str = "--field-manager=flux-client-side-apply";
+
+pub(crate) struct FluxControllers {
+    kustomize: ServerProcess,
+    source: ServerProcess,
+    /// The metrics port of kustomize-controller.
+    metrics_port: u16,
+    cluster: Arc<ControlPlane>,
+}
+
+/// The result of applying each folder, with the controller's message as the error.
+pub(crate) type ApplyResults = BTreeMap<String, Result<(), String>>;
+
+impl FluxControllers {
+    /// Starts both controllers on a cluster.
+    pub(crate) fn start(sandbox: &Arc<Sandbox>, cluster: &Arc<ControlPlane>) -> Result<Self, String> {
+        let crds = |name: &str| program::assets(name).map(|path| path.join("config/crd/bases")).ok_or(name.to_owned());
+        cluster.install_crds(&[&crds("source-controller")?, &crds("kustomize-controller")?])?;
+        cluster.create_namespace(NAMESPACE)?;
+
+        let storage = format!("127.0.0.1:{}", free_port());
+        let store = sandbox.folder("flux").display().to_string();
+        let storage_args = ["--storage-path", &store, "--storage-addr", &storage, "--storage-adv-addr", &storage];
+        let source = start_controller(sandbox, cluster, "source-controller", free_port(), &storage_args)?;
+
+        let metrics_port = free_port();
+        let kustomize = start_controller(sandbox, cluster, "kustomize-controller", metrics_port, &["--concurrent=8"])?;
+        Ok(Self { kustomize, source, metrics_port, cluster: Arc::clone(cluster) })
+    }
+
+    /// Creates a `Kustomization` for each folder of branch `main`. The fields of `spec` override its defaults.
+    pub(crate) fn deploy_folders(
+        &self,
+        repository: &GiteaRepo<'_>,
+        folders: &[&str],
+        spec: &Value,
+    ) -> Result<(), String> {
+        let mut kustomizations = Vec::new();
+        for folder in folders {
+            let mut object = kustomization(repository, folder);
+            for (key, value) in spec.as_object().into_iter().flatten() {
+                object["spec"][key] = value.clone();
+            }
+            kustomizations.push(object);
+        }
+        self.deploy(repository, &kustomizations)
+    }
+
+    /// Applies a `GitRepository` for branch `main`, and the given `Kustomizations`.
+    pub(crate) fn deploy(&self, repository: &GiteaRepo<'_>, kustomizations: &[Value]) -> Result<(), String> {
+        let source = json!({
+            "apiVersion": "source.toolkit.fluxcd.io/v1", "kind": "GitRepository",
+            "metadata": {"name": repository.name, "namespace": NAMESPACE},
+            "spec": {"interval": "1h", "url": repository.url(), "ref": {"branch": "main"}},
+        });
+        let mut stream = source.to_string();
+        for kustomization in kustomizations {
+            write!(stream, "\n---\n{kustomization}").unwrap();
+        }
+        self.cluster.apply(&stream).map(drop)
+    }
+
+    /// Requests a reconciliation of the repository's `Kustomizations`, and waits until each has tried `revision`.
+    ///
+    /// # Errors
+    /// Fails on a timeout. A folder that Flux cannot apply is reported in the returned map instead.
+    pub(crate) fn reconcile(&self, repository: &GiteaRepo<'_>, revision: &str) -> Result<ApplyResults, String> {
+        let label = format!("{REPOSITORY_LABEL}={}", repository.name);
+        let request_reconcile = |selector: &[&str]| {
+            let request = format!("reconcile.fluxcd.io/requestedAt={revision}-{}", unique_number());
+            self.cluster
+                .kubectl(
+                    &[&["annotate", "--overwrite", FIELD_MANAGER, "-n", NAMESPACE], selector, &[&request]].concat(),
+                )
+                .map(|_| request)
+        };
+        let source = format!("gitrepository/{}", repository.name);
+        request_reconcile(&[&source])?;
+        let path =
+            format!("/apis/source.toolkit.fluxcd.io/v1/namespaces/{NAMESPACE}/gitrepositories/{}", repository.name);
+        wait_until(SETTLE_TIMEOUT, || {
+            let source = self.cluster.read(&path)?;
+            let fetched = source["status"]["artifact"]["revision"].as_str().unwrap_or_default();
+            if fetched.ends_with(revision) { Ok(()) } else { Err(format!("the source: {}", source["status"])) }
+        })?;
+        let request = request_reconcile(&["kustomization", "-l", &label])?;
+        let request = request.split_once('=').expect("it is an annotation").1;
+        let applied = wait_until(SETTLE_TIMEOUT, || {
+            let items = self.cluster.list_by_label(KUSTOMIZATIONS, REPOSITORY_LABEL, &repository.name)?;
+            items.iter().map(|item| reconcile_result(item, &repository.name, request, revision)).collect()
+        })?;
+        wait_until(SETTLE_TIMEOUT, || self.check_idle())?;
+        Ok(applied)
+    }
+
+    /// Checks that the work queue is empty. The new revision and the request each queue one reconciliation.
+    fn check_idle(&self) -> Result<(), String> {
+        let text = crate::testbed::http_client::request(self.metrics_port, "GET", "/metrics", None, None)?.body;
+        let samples = text.lines().filter(|line| !line.starts_with('#') && line.contains("\"kustomization\""));
+        let mut busy = samples.filter(|line| {
+            let is_work_gauge =
+                line.starts_with("workqueue_depth{") || line.starts_with("controller_runtime_active_workers{");
+            is_work_gauge && !line.ends_with(" 0")
+        });
+        busy.next().map_or(Ok(()), |line| Err(line.to_owned()))
+    }
+
+    /// Returns the name and the memory in MiB of each controller.
+    pub(crate) fn memory_usage(&self) -> [(&'static str, u64); 2] {
+        [self.kustomize.memory_usage(), self.source.memory_usage()]
+    }
+}
+
+/// Returns a `Kustomization` that deploys a folder of the repository.
+pub(crate) fn kustomization(repository: &GiteaRepo<'_>, folder: &str) -> Value {
+    let name = &repository.name;
+    json!({
+        "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
+        "metadata": {"name": deployer_name(name, folder), "namespace": NAMESPACE, "labels": {REPOSITORY_LABEL: name}},
+        "spec": {
+            "interval": "1h", "timeout": "30s", "path": format!("./{folder}"), "prune": true,
+            "sourceRef": {"kind": "GitRepository", "name": name},
+        },
+    })
+}
+
+/// Returns the name of the `Kustomization` or Argo CD `Application` that deploys a folder.
+pub(crate) fn deployer_name(repository: &str, folder: &str) -> String {
+    format!("{repository}.{}", folder.replace('/', "."))
+}
+
+/// Returns the folder of a `Kustomization` and its result. Fails while Flux has not handled `request`.
+fn reconcile_result(
+    item: &Value,
+    repository: &str,
+    request: &str,
+    revision: &str,
+) -> Result<(String, Result<(), String>), String> {
+    let name = item["metadata"]["name"].as_str().unwrap_or_default();
+    let status = &item["status"];
+    let has_revision = |field: &str| status[field].as_str().is_some_and(|value| value.ends_with(revision));
+    let ready = status["conditions"].as_array().into_iter().flatten().find(|condition| condition["type"] == "Ready");
+    let ready = ready.unwrap_or(&Value::Null);
+
+    let folder = name.strip_prefix(repository).and_then(|name| name.strip_prefix('.')).unwrap_or(name).to_owned();
+    if item["spec"]["suspend"] == true {
+        return Ok((folder, Err("suspended".to_owned())));
+    }
+    let is_handled = status["lastHandledReconcileAt"] == request && has_revision("lastAttemptedRevision");
+    match (is_handled, ready["status"].as_str()) {
+        (true, Some("True")) if has_revision("lastAppliedRevision") => Ok((folder, Ok(()))),
+        (true, Some("False")) => Ok((folder, Err(ready["message"].as_str().unwrap_or_default().to_owned()))),
+        _ => Err(format!("{name}: {status}")),
+    }
+}
+
+/// Starts a controller and waits until it is ready.
+fn start_controller(
+    sandbox: &Arc<Sandbox>,
+    cluster: &ControlPlane,
+    name: &'static str,
+    metrics_port: u16,
+    args: &[&str],
+) -> Result<ServerProcess, String> {
+    let health_port = free_port();
+    let mut controller = program_command(sandbox, name)?;
+    controller
+        .env("KUBECONFIG", cluster.kubeconfig())
+        .env("RUNTIME_NAMESPACE", NAMESPACE)
+        .env("TUF_ROOT", sandbox.folder("tuf"));
+    controller.args(["--watch-all-namespaces", "--enable-leader-election=false", "--events-addr="]);
+    controller.args(["--kube-api-qps=500", "--kube-api-burst=1000"]);
+    controller.arg(format!("--health-addr=127.0.0.1:{health_port}"));
+    controller.arg(format!("--metrics-addr=127.0.0.1:{metrics_port}")).args(args);
+    let mut controller = ServerProcess::start(sandbox, name, controller)?;
+    controller.wait_until_ready(START_TIMEOUT, || check_health(health_port, "/readyz"))?;
+    Ok(controller)
+}

@@ -1,0 +1,64 @@
+#!/bin/sh
+# Installs one program for the tests into the user's cache, unless it is there already, and prints its path.
+#
+# usage: install.sh [--find] NAME
+#   --find  Install nothing, and fail if the program is missing.
+#
+# A program whose exact version does not matter comes prebuilt from conda-forge. build.sh builds the others from pinned
+# Go modules. It builds all of them if `micromamba` is missing or LEEWARD_TESTBED_PINNED=1 is set.
+set -eu
+tools=$(cd "$(dirname "$0")" && pwd)
+
+find_only=no
+if [ "${1-}" = --find ]; then
+    find_only=yes
+    shift
+fi
+name=${1:?usage: install.sh [--find] NAME}
+
+# The versions are fixed, so that a new package cannot change a test result.
+# MinIO is not listed: its package (2025-01-20) treats key policies and a full disk differently from the pinned version.
+case $name in
+    etcd) package=etcd=3.4.16 ;;
+    kube-apiserver | kube-controller-manager | kube-scheduler) package=kubernetes-server=1.34.3 ;;
+    kubectl) package=kubernetes-client=1.34.3 ;;
+    gitea) package=gitea=1.25.5 ;;
+    mc) package=minio-client=2025.08.13.08.35.41 ;;
+    rclone) package=rclone=1.73.3 ;;
+    sops) package=go-sops=3.13.1 ;;
+    age-keygen) package=age=1.3.1 ;;
+    weed) package=seaweedfs=4.18 ;;
+    shellcheck) package=shellcheck=0.11.0 ;;
+    *) package='' ;;
+esac
+
+# ShellCheck and SeaweedFS have no pinned build.
+if [ "${LEEWARD_TESTBED_PINNED-}" = 1 ] && [ "$name" != shellcheck ] && [ "$name" != weed ]; then
+    package=''
+fi
+
+if [ -n "$package" ]; then
+    prefix=${XDG_CACHE_HOME:-$HOME/.cache}/leeward-testbed/prebuilt/${package%=*}-${package#*=}
+
+    # The marker file tells a finished installation from an interrupted one.
+    if [ ! -e "$prefix/.complete" ] && [ "$find_only" = no ] && command -v micromamba >/dev/null; then
+        started=$(date +%s)
+        rm -rf "$prefix"
+        if micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge "$package" >&2; then
+            touch "$prefix/.complete"
+            echo "installed $package in $(($(date +%s) - started)) s" >&2
+        else
+            echo "cannot install $package: trying to build $name instead" >&2
+        fi
+    fi
+
+    if [ -e "$prefix/.complete" ]; then
+        echo "$prefix/bin/$name"
+        exit
+    fi
+fi
+
+if [ "$find_only" = yes ]; then
+    exec "$tools/build.sh" --built "$name"
+fi
+exec "$tools/build.sh" "$name"
