@@ -2,7 +2,8 @@
 
 use serde_json::Value;
 
-use crate::support::repo::TestRepo;
+use crate::support::repo::{TestRepo, build};
+use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
 
 const CLUSTER_COUNT: usize = 24;
 
@@ -35,4 +36,29 @@ fn builds_each_root_three_times_and_limits_shared_location_findings() {
     let summary = "13 more clusters write to the same place `s3.eu-central-1.amazonaws.com:443/pxc-archive`";
     assert_eq!((shared[0].len(), shared[0][10].as_str()), (11, summary));
     assert_eq!(shared.iter().map(Vec::len).sum::<usize>(), 13 * 11 + (0..=10).sum::<usize>());
+}
+
+/// Fails over `cluster_count` clusters in one file. Returns the number of builds of the proposal and of a rerun.
+fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
+    let sites = TwoSites::new("");
+    let repo = &sites.repo;
+    let manifest =
+        |index| CLUSTER.replace("name: db", &format!("name: db{index}")).replace("pxc/", &format!("pxc{index}/"));
+    repo.write(MANIFEST, &(0..cluster_count).map(manifest).collect::<Vec<_>>().join("---\n"));
+    repo.commit("Add clusters");
+
+    let protect = repo.leeward(&["propose", "-v", "--storage", "old", "--to", "new"]).success();
+    repo.merge("leeward/old-1122/protect");
+    assert_eq!(build(&repo.repo().join("eu")).matches("name: daily-old-1122").count(), cluster_count);
+
+    let rerun = repo.leeward(&["plan", "-v", "--incident", "old-1122", "--format", "json"]).success();
+    assert_eq!(rerun.json()["files"], serde_json::json!([]));
+
+    [protect, rerun].map(|run| run.stderr.matches("] build ").count())
+}
+
+#[test_with::executable(kustomize || kubectl)]
+#[test]
+fn more_clusters_in_a_root_need_no_more_builds() {
+    assert_eq!(count_builds_for_one_file(2), count_builds_for_one_file(5));
 }

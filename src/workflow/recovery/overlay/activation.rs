@@ -46,14 +46,54 @@ enum AttemptOutcome {
 impl RootEditor<'_> {
     /// Activates the overlays in order, and returns their clusters and the changed files.
     pub(crate) fn activate(&self) -> anyhow::Result<(Vec<ActivatedCluster>, FileChanges)> {
-        let mut changes = FileChanges::new();
         let overlays = &self.root.overlays;
 
+        // If this fails, the loop below finds the overlay that needs another method, or reports the error.
+        if overlays.len() > 1
+            && let Ok(Some(result)) = self.activate_together()
+        {
+            return Ok(result);
+        }
+
+        let mut changes = FileChanges::new();
         let mut activated = Vec::new();
         for count in 1..=overlays.len() {
             activated.push(self.activate_last(&overlays[..count], &mut changes)?);
         }
         Ok((activated, changes))
+    }
+
+    /// Activates all overlays with the preferred method, in two builds. Returns `None` if it does not work for all of them.
+    fn activate_together(&self) -> anyhow::Result<Option<(Vec<ActivatedCluster>, FileChanges)>> {
+        let overlays = &self.root.overlays;
+        let method = *self.methods.first().context("no activation method")?;
+
+        let mut without_overlays = FileChanges::new();
+        for merged in overlays.iter().filter_map(|overlay| overlay.merged) {
+            remove_overlay(merged, &self.root.kustomization, self.files, &mut without_overlays)?;
+        }
+        let inputs = self.build_patch_inputs(method, &without_overlays)?;
+
+        let mut changes = FileChanges::new();
+        for overlay in overlays {
+            let Ok(input) = self.find_patch_input(&inputs, &overlay.plan.cluster.id, &without_overlays)? else {
+                return Ok(None);
+            };
+            let candidate = Candidate { method, keeps_position: overlay.merged.is_some() };
+            let without_overlay = self.vacate_folder(overlay, &changes)?;
+            match self.add_overlay(overlay, &input, candidate, &changes, without_overlay)? {
+                Some(with_overlay) => changes = with_overlay,
+                None => return Ok(None),
+            }
+        }
+
+        let built = self.build(&changes, Extent::Whole)?;
+        if self.prove_build(overlays, &built).is_err() {
+            return Ok(None);
+        }
+
+        let activated = overlays.iter().map(|overlay| self.record_activation(overlay.plan, Some(method), &built));
+        Ok(Some((activated.collect(), changes)))
     }
 
     /// Activates the last of `overlays` with the first candidate that also keeps the earlier ones in effect.
@@ -103,14 +143,11 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<AttemptOutcome> {
         let overlay = overlays.last().context("no cluster to activate")?;
 
-        let mut without_overlay = changes.clone();
-        match overlay.merged {
-            Some(merged) => remove_overlay(merged, &self.root.kustomization, self.files, &mut without_overlay)?,
-            None if candidate.keeps_position => return Ok(AttemptOutcome::NotApplicable),
-            None => {}
+        if candidate.keeps_position && overlay.merged.is_none() {
+            return Ok(AttemptOutcome::NotApplicable);
         }
-        self.refuse_occupied(&overlay.folder, &without_overlay)?;
 
+        let without_overlay = self.vacate_folder(overlay, changes)?;
         let patch_input = match self.build_patch_input(candidate.method, &overlay.plan.cluster.id, &without_overlay)? {
             Ok(cluster) => cluster,
             Err(message) => return Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(message))),
@@ -198,6 +235,17 @@ impl RootEditor<'_> {
         overlay.files.iter().all(|(path, rendered)| {
             self.files.read(path.as_str()).is_ok_and(|existing| has_same_values(&existing, rendered))
         })
+    }
+
+    /// Returns `changes` with the merged version of an overlay removed, so that its folder is free.
+    fn vacate_folder(&self, overlay: &PlannedOverlay, changes: &FileChanges) -> anyhow::Result<FileChanges> {
+        let mut changes = changes.clone();
+        if let Some(merged) = overlay.merged {
+            remove_overlay(merged, &self.root.kustomization, self.files, &mut changes)?;
+        }
+
+        self.refuse_occupied(&overlay.folder, &changes)?;
+        Ok(changes)
     }
 
     /// Refuses to overwrite a file in the overlay's folder that leeward did not write.

@@ -48,15 +48,33 @@ impl RootEditor<'_> {
         id: &ClusterId,
         changes: &FileChanges,
     ) -> anyhow::Result<Result<Cluster, String>> {
+        self.find_patch_input(&self.build_patch_inputs(method, changes)?, id, changes)
+    }
+
+    /// Builds all clusters of the root as they are when `method` applies a patch.
+    pub(super) fn build_patch_inputs(
+        &self,
+        method: ActivationMethod,
+        changes: &FileChanges,
+    ) -> anyhow::Result<Vec<Cluster>> {
         let extent = match method {
             ActivationMethod::Component => Extent::Accumulated,
             ActivationMethod::Append => Extent::Patched,
         };
         let partial_build = self.build(changes, extent)?;
         let objects = partial_build.objects.iter().filter(|built| built.object.is_cluster());
-        let objects = objects.map(|built| read_unsubstituted(&id.root, &built.object));
-        let candidates = objects.collect::<Result<Vec<Cluster>, _>>()?;
-        if let [only] = candidates.as_slice() {
+        let objects = objects.map(|built| read_unsubstituted(&self.root.built.root.path, &built.object));
+        Ok(objects.collect::<Result<_, _>>()?)
+    }
+
+    /// Returns the candidate that becomes cluster `id`. The inner error means that it cannot be identified.
+    pub(super) fn find_patch_input(
+        &self,
+        candidates: &[Cluster],
+        id: &ClusterId,
+        changes: &FileChanges,
+    ) -> anyhow::Result<Result<Cluster, String>> {
+        if let [only] = candidates {
             return Ok(Ok(only.clone()));
         }
         let file = &self.root.kustomization;
