@@ -2,6 +2,7 @@
 
 use crate::support::gitops::failover;
 use crate::support::repo::{Run, TestRepo};
+use crate::support::two_sites::TwoSites;
 
 const STORAGE_AND_TARGET: [&str; 4] = ["--storage", "minio-a", "--to", "minio-b"];
 
@@ -179,4 +180,15 @@ fn checks_an_existing_target_storage_against_unselected_clusters() {
     let run = repo.leeward_details(&to_archive("clusters/prod-a/pxc:cluster1"));
     assert!(!run.stdout.contains("place-shared"), "{run:?}");
     assert!(run.stdout.contains("note      clusters-unread: not checked: whether clusters in other roots"), "{run:?}");
+}
+
+#[test]
+fn another_clusters_target_with_the_same_name_does_not_decide_the_action() {
+    let sites = TwoSites::new("clusters:\n  'us:shop/db':\n    targets:\n      new: {type: filesystem, size: 10Gi}\n");
+
+    for (cluster, action) in [("eu:shop/db", "failover"), ("us:shop/db", "buffer")] {
+        let run =
+            sites.repo.leeward(&["plan", "--cluster", cluster, "--storage", "old", "--to", "new", "--format", "json"]);
+        assert_eq!(run.success().json()["action"], action);
+    }
 }

@@ -72,6 +72,11 @@ impl Config {
         self.most_specific(id, |entry| !entry.has_only_context())
     }
 
+    /// Returns the target `name` for a cluster. The cluster's own targets take precedence over the shared ones.
+    pub fn target(&self, id: &ClusterId, name: &str) -> Option<&TargetEntry> {
+        self.cluster(id).and_then(|entry| entry.targets.get(name)).or_else(|| self.targets.get(name))
+    }
+
     /// Returns the kubeconfig context of a cluster, from the most specific entry that sets one.
     pub fn context(&self, id: &ClusterId) -> Option<&str> {
         self.most_specific(id, |entry| entry.context.is_some())?.context.as_deref()

@@ -81,7 +81,7 @@ fn build_subject(
         |cluster: &Cluster| cluster.id.name == current.id.name && cluster.id.namespace != current.id.namespace;
     let has_name_clash = state.clusters_of(&current.id.root).iter().any(has_same_name);
 
-    let target = resolve_target(state, entry, resolved, &without_overlay, has_name_clash)?;
+    let target = resolve_target(state, resolved, &without_overlay, has_name_clash)?;
     let work_tree_config = match &target {
         Some(Target::Listed(name))
             if state.request.config.is_none() && !without_overlay.backup.storages.contains_key(name) =>

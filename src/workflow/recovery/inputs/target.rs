@@ -4,7 +4,6 @@ use anyhow::Context as _;
 
 use crate::failure::usage;
 use crate::model::cluster::Cluster;
-use crate::model::config::ClusterEntry;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::target::Target;
 use crate::model::target_entry::{TargetEntry, TargetType, WrittenAs};
@@ -19,7 +18,6 @@ use crate::workflow::recovery::selection::incident::ResolvedIncident;
 /// The sources are, in order: the request, `leeward.yaml`, the merged overlay, and the cluster's existing storages.
 pub(super) fn resolve_target(
     state: &BaseState,
-    entry: Option<&ClusterEntry>,
     resolved: &ResolvedIncident,
     cluster: &Cluster,
     has_name_clash: bool,
@@ -27,8 +25,7 @@ pub(super) fn resolve_target(
     if resolved.action == Action::Rotate || resolved.stage != Stage::Protect {
         return Ok(None);
     }
-    let find_configured =
-        |name: &str| entry.and_then(|entry| entry.targets.get(name)).or_else(|| state.config.targets.get(name));
+    let find_configured = |name: &str| state.config.target(&cluster.id, name);
     if let Some(inline) = &state.request.target.inline {
         let named = state.request.target.name.as_deref().and_then(find_configured);
         if matches!(inline, Target::Filesystem(_)) && named.is_some_and(|named| named.r#type == TargetType::S3) {

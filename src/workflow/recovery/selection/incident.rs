@@ -1,6 +1,6 @@
 //! Decides which incident a run belongs to: the requested one, else an open one for the same failure, else a new one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 
@@ -198,13 +198,7 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
         return Some(if matches!(inline, Target::Filesystem(_)) { Action::Buffer } else { Action::Failover });
     }
     let name = state.target.as_ref()?;
-    let entries: BTreeMap<_, _> = state
-        .config
-        .targets
-        .iter()
-        .chain(state.config.clusters.values().flat_map(|cluster| &cluster.targets))
-        .collect();
-    if let Some(entry) = entries.get(name) {
+    if let Some(entry) = state.config.target(&cluster.id, name) {
         return Some(if entry.r#type == TargetType::S3 { Action::Failover } else { Action::Buffer });
     }
     let is_volume = cluster.backup.storages.get(name).is_some_and(|storage| storage.kind() == "filesystem");
