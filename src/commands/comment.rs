@@ -41,7 +41,7 @@ impl Comments<'_> {
             match post_comments(repository, &self.to_request(), render).context("failed to comment on the pull request")
             {
                 Ok(posted) => {
-                    operation = posted.operation.word();
+                    operation = posted.operation.as_str();
                     step.values.push(("pull-request-number", posted.pull_request.to_string()));
                     output.notes.push(format!("comments of pull request {}: {operation}", posted.pull_request));
                 }

@@ -9,7 +9,6 @@ mod complete;
 mod demo;
 mod diagnose;
 mod key;
-mod next;
 mod outputs;
 mod plan;
 mod preview;

@@ -97,7 +97,7 @@ fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> Ended {
 
     let backup_name = report.backup.as_ref().map(|backup| backup.name.clone()).unwrap_or_default();
     let mut step_outputs = StepOutputs {
-        values: vec![("verdict", report.verdict.word().replace(' ', "-")), ("backup", backup_name)],
+        values: vec![("verdict", report.verdict.as_str().replace(' ', "-")), ("backup", backup_name)],
         summary: Some(report.markdown(usize::MAX)),
         found: Some("failed"),
         ..StepOutputs::default()

@@ -10,7 +10,7 @@ pub struct Marker(pub(super) String);
 
 impl Marker {
     pub fn new(incident: &IncidentId, stage: Stage) -> Self {
-        Self(format!("{}/{}", incident.as_str(), stage.word()))
+        Self(format!("{}/{}", incident.as_str(), stage.as_str()))
     }
 }
 
@@ -110,7 +110,7 @@ pub enum Did {
     Nothing,
 }
 
-leeward_core::words!(Did: Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none");
+leeward_core::impl_as_str!(Did: Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none");
 
 /// The result of opening, updating or closing a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -145,7 +145,7 @@ pub struct Commented {
 impl Commented {
     /// Summarizes the counts as the value of a CI step output.
     // RENAME: as_str
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self { created: 0, updated: 0, removed: 0 } => "none",
             Self { created: 1.., updated: 0, removed: 0 } => "created",

@@ -52,7 +52,7 @@ pub(crate) fn read(
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
-    let id = ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (namespace, name));
+    let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name);
     let wanted = Wanted { id: id.clone(), how: How::Whole };
     let listing = Listing::within(PXC_GROUP, "v1", BACKUP_KIND, namespace);
     let (mut readings, mut lists) = client.read_and_list(&[wanted], &[listing]);

@@ -6,11 +6,9 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::cli::ClusterArgs;
 use crate::failure::{Failure, usage};
 use crate::forge::{Did, Environment, Forge, Kind, Project, PullRequest, State, Token};
 use crate::git::{Remote, Repository};
-use crate::kubernetes::Access;
 use crate::report::PullLine;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::config_in;
@@ -25,11 +23,6 @@ pub(crate) fn project(remote: &Remote<'_>, kind: Option<Kind>) -> Result<Project
 pub(crate) fn connect(project: Project, timeout: Duration) -> Result<Forge, Failure> {
     let token = Token::choose(&project, &Environment::read())?;
     Forge::connect(project, token, timeout)
-}
-
-/// Returns the way to the API server that flags name, or the usual one.
-pub(crate) fn access(args: &ClusterArgs, timeout: Duration) -> Access {
-    Access::named(args.context.as_ref(), args.kubeconfig.as_ref(), timeout)
 }
 
 /// Refuses a flag that must not fall back to the current context, unless `leeward.yaml` has contexts.
@@ -74,7 +67,7 @@ pub(crate) fn pull_line(pull: &PullRequest, operation: Did) -> PullLine {
     PullLine {
         number: pull.number,
         url: pull.url.clone(),
-        operation: operation.word().to_owned(),
+        operation: operation.as_str().to_owned(),
         state: state_word(&pull.state).to_owned(),
         merged_as,
     }

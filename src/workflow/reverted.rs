@@ -28,7 +28,7 @@ pub(crate) fn findings(reverts: &[Reverted<'_>]) -> Vec<Finding> {
     for revert in reverts {
         let Incident { id, stage, .. } = revert.incident;
         let removed =
-            if revert.is_left { format!("stage {} of `{id}`", stage.word()) } else { format!("recovery `{id}`") };
+            if revert.is_left { format!("stage {} of `{id}`", stage.as_str()) } else { format!("recovery `{id}`") };
         groups.entry((removed, &revert.harm)).or_default().push(revert);
     }
 

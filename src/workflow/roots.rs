@@ -1,28 +1,10 @@
 //! Builds roots, the folders that Flux or Argo CD deploys, and reads their clusters.
 
-use std::time::Duration;
-
 use crate::builder::{Builder, Built, Extent};
-use crate::cli::{BuilderArgs, LoadRestrictor};
 use crate::discovery::Root;
 use crate::kustomize::files::{Entry, Files};
-use crate::kustomize::restrict::Restrictor;
 use crate::model::cluster::Cluster;
 use crate::workflow::recovery::{build_manifests, read_clusters};
-
-/// Returns the builder that flags ask for.
-#[expect(clippy::disallowed_methods, reason = "PATH is where programs are; it is no setting of leeward")]
-pub(crate) fn builder(args: &BuilderArgs) -> Builder {
-    Builder::new(args.builder, std::env::var_os("PATH").as_deref()).with_deadline(Duration::from_secs(args.timeout))
-}
-
-/// Returns the restrictor that a flag asks for.
-pub(crate) fn restrictor(restrictor: LoadRestrictor) -> Restrictor {
-    match restrictor {
-        LoadRestrictor::RootOnly => Restrictor::RootOnly,
-        LoadRestrictor::None => Restrictor::None,
-    }
-}
 
 /// Builds a root and returns its clusters.
 // RENAME: load_root_clusters

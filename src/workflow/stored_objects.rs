@@ -81,7 +81,7 @@ impl Lister<'_> {
 
         let ca_secret = storage.value["s3"]["caBundle"]["name"].as_str();
         for name in storage.credentials_secret().into_iter().chain(ca_secret).filter(|name| !name.is_empty()) {
-            let id = ObjectId::within(("", "v1", "Secret"), (self.namespace, name));
+            let id = ObjectId::namespaced("", "v1", "Secret", self.namespace, name);
             let request = Wanted { id: id.clone(), how: How::Whole };
             let result = match self.cluster.read(&[request]).remove(&id) {
                 Some(Reading::Found(secret)) => Ok(secret),

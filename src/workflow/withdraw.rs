@@ -127,14 +127,14 @@ impl Withdrawal<'_> {
             }
             (None, [.., latest]) => {
                 let message = format!("several stages of `{}` are proposed", self.request.incident);
-                Err(refused(message).hint(Hint::flag("--stage", latest.word())))
+                Err(refused(message).hint(Hint::flag("--stage", latest.as_str())))
             }
         }
     }
 
     fn already_merged_error(&self, stage: Stage) -> Failure {
         let message =
-            format!("stage {} of `{}` is merged into {}", stage.word(), self.request.incident, self.base.name);
+            format!("stage {} of `{}` is merged into {}", stage.as_str(), self.request.incident, self.base.name);
         let undo = self.stages.latest_merged.as_ref().map(|incident| {
             let state = IncidentState::new(incident, incident.pitr.was_enabled);
             lifecycle::undo(state, Rollout::Merged(BackupEvidence::Unknown))
@@ -142,7 +142,7 @@ impl Withdrawal<'_> {
 
         if let Some(Undo::Failback(_)) = undo {
             refused(format!("{message}: only another proposal takes it back"))
-                .hint(self.command_for_incident(Subcommand::Propose).flag("--stage", Stage::Failback.word()))
+                .hint(self.command_for_incident(Subcommand::Propose).flag("--stage", Stage::Failback.as_str()))
         } else {
             refused(format!("{message}: there is nothing to withdraw"))
                 .hint(self.command_for_incident(Subcommand::Status))

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use leeward::model::yaml;
-use leeward::render::edit::{Item, PatchTarget, insert, take_back};
+use leeward::render::yaml_edit::{Item, PatchTarget, insert, take_back};
 use serde_json::{Value, json};
 use similar::{ChangeTag, TextDiff};
 

@@ -22,7 +22,6 @@ pub(crate) mod repo;
 pub(crate) mod s3;
 pub(crate) mod schema_diff;
 pub(crate) mod script;
-pub(crate) mod skip;
 pub(crate) mod suggestions;
 pub(crate) mod text;
 pub(crate) mod two_sites;

@@ -54,7 +54,7 @@ pub enum Kept {
     LegacyLabels,
 }
 
-words! { Kept:
+impl_as_str! { Kept:
     Retention "retention", Unfinished "unfinished", Deleting "deleting", OnDemand "on-demand", Failed "failed",
     ScheduleGone "schedule-gone", NoLimit "no-limit", LegacyLabels "legacy-labels"
 }

@@ -26,7 +26,7 @@ impl Kind {
     }
 }
 
-words!(Kind: Usage "usage", Refused "refused", Outside "outside");
+impl_as_str!(Kind: Usage "usage", Refused "refused", Outside "outside");
 
 /// An error with an exit code and an optional hint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -14,12 +14,12 @@
 
 /// Implements `as_str` for an enum, from the name that reports use for each variant.
 #[macro_export]
-macro_rules! words {
-    ($type:ident: $($variant:ident $word:literal),+) => {
+macro_rules! impl_as_str {
+    ($type:ident: $($variant:ident $name:literal),+) => {
         impl $type {
             /// Returns the name that reports use.
-            pub fn word(self) -> &'static str {
-                match self { $(Self::$variant => $word),+ }
+            pub fn as_str(self) -> &'static str {
+                match self { $(Self::$variant => $name),+ }
             }
         }
     };

@@ -49,7 +49,7 @@ pub enum KeptBy {
     Unknown,
 }
 
-words! { KeptBy:
+impl_as_str! { KeptBy:
     Cluster "not in Git", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets",
     PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown"
 }
@@ -87,7 +87,7 @@ impl Delivery {
         let file = self.file.as_ref().map(|file| format!(", {file}")).unwrap_or_default();
         let note = self.note.as_ref().map(|note| format!(": {note}")).unwrap_or_default();
 
-        format!("{namespace}{}{site} ({}{file}){note}", self.secret, self.kept_by.word())
+        format!("{namespace}{}{site} ({}{file}){note}", self.secret, self.kept_by.as_str())
     }
 
     /// Replaces the commands with the reason why they are not safe.

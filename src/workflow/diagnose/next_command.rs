@@ -154,7 +154,7 @@ fn command_for_cause(cause: Cause, subject: &DiagnosisSubject, follow_ups: &Foll
     }
     plan = plan.flag("--storage", ArgumentValue::known_or(subject.storage.as_ref(), "STORAGE"));
     plan = match action {
-        Action::Rotate => plan.flag("--action", action.word()),
+        Action::Rotate => plan.flag("--action", action.as_str()),
         _ => plan.flag("--to", ArgumentValue::known_or(subject.target.as_ref(), "TARGET")),
     };
     Some(follow_ups.repository.apply_to(plan))

@@ -18,7 +18,7 @@ use crate::workflow::recovery::placed;
 
 /// Returns the name of the branch that proposes a stage of an incident.
 pub(crate) fn branch_name(incident_id: &str, stage: Stage) -> String {
-    format!("leeward/{incident_id}/{}", stage.word())
+    format!("leeward/{incident_id}/{}", stage.as_str())
 }
 
 /// Returns the incident id in the name of one of leeward's branches.
@@ -29,7 +29,7 @@ pub(crate) fn incident_id_of(branch: &str) -> Option<&str> {
 /// The contents of leeward's local and remote-tracking branches.
 #[derive(Debug, Default)]
 // RENAME: IncidentBranches
-pub struct Branches {
+pub(crate) struct Branches {
     /// The incidents on unmerged branches, each after the name of its branch.
     pub open: Vec<(String, Incident)>,
     /// The newest commit of each unmerged branch.
@@ -64,7 +64,11 @@ fn valid_incident_ids(tips: &BTreeMap<String, Commit>) -> BTreeSet<&str> {
 ///
 /// # Errors
 /// Fails if a branch of the incident `required_id` is unreadable. Other unreadable branches become findings.
-pub fn read_branches(repository: &Repository, base: &Base, required_id: Option<&str>) -> anyhow::Result<Branches> {
+pub(crate) fn read_branches(
+    repository: &Repository,
+    base: &Base,
+    required_id: Option<&str>,
+) -> anyhow::Result<Branches> {
     let mut branches = Branches::default();
 
     for (name, tip) in repository.leeward_branches()? {

@@ -145,7 +145,7 @@ impl ProposalSearch<'_> {
         let overlay = if is_stage_merged { in_base } else { on_branch.or(in_base) };
 
         let Some(overlay) = overlay else {
-            let message = format!("incident `{}` has no stage {}", self.id, stage.word());
+            let message = format!("incident `{}` has no stage {}", self.id, stage.as_str());
             return Err(refused(message).hint(self.query.suggest(Subcommand::Status)).into());
         };
         Ok((overlay.clone(), stage))
@@ -212,8 +212,8 @@ impl ProposalSearch<'_> {
     }
 
     fn not_proposed_error(&self, incident: &Incident, stage: Stage) -> Failure {
-        let current = incident.stage.word();
-        let requested = stage.word();
+        let current = incident.stage.as_str();
+        let requested = stage.as_str();
 
         refused(format!("incident `{}` is at stage {current}, and {requested} is not proposed", self.id))
             .hint(self.query.suggest(Subcommand::Propose).flag("--incident", self.id).flag("--stage", requested))

@@ -90,7 +90,11 @@ impl<'a> IncidentSearch<'a> {
             && has_resume_stage(incident)
             && let Some(StageRevert { removed_stage, commit }) = history.find_stage_revert()?
         {
-            record.append_to_message(&format!("{} took stage {} out", describe_commit(&commit), removed_stage.word()));
+            record.append_to_message(&format!(
+                "{} took stage {} out",
+                describe_commit(&commit),
+                removed_stage.as_str()
+            ));
             record.before_revert = Some(Incident { stage: removed_stage, ..incident.clone() });
         }
 

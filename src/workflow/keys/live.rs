@@ -193,7 +193,7 @@ impl DeployedCluster {
             storage_secrets.chain(backup_secrets).chain(self.rotated_secrets.iter().map(String::as_str)).collect();
 
         let namespace = self.state.meta.namespace.as_str();
-        let request = |name| Wanted { id: ObjectId::within(("", "v1", "Secret"), (namespace, name)), how: How::Whole };
+        let request = |name| Wanted { id: ObjectId::namespaced("", "v1", "Secret", namespace, name), how: How::Whole };
         let requests: Vec<Wanted> = names.into_iter().filter(|name| !name.is_empty()).map(request).collect();
 
         for (id, reading) in self.client.read(&requests) {

@@ -191,7 +191,7 @@ mod tests {
         files
             .add_text("{apiVersion: pxc.percona.com/v1, kind: PerconaXtraDBCluster, metadata: {name: a, namespace: b}}")
             .unwrap();
-        let id = ObjectId::within((PXC_GROUP, "v1-11-0", "PerconaXtraDBCluster"), ("b", "a"));
+        let id = ObjectId::namespaced(PXC_GROUP, "v1-11-0", "PerconaXtraDBCluster", "b", "a");
         assert_eq!(files.reading(&id).found().unwrap()["apiVersion"], "pxc.percona.com/v1-11-0");
     }
 

@@ -15,7 +15,7 @@ pub(super) fn commit_message(recovery: &Recovery) -> String {
         describe_reason(plan).replace(char::is_control, " "),
         recovery.cluster_names.join(", "),
         plan.incident,
-        plan.stage.word(),
+        plan.stage.as_str(),
         cluster_ids.join(" "),
         recovery.base.commit.id,
         env!("CARGO_PKG_VERSION"),
@@ -35,7 +35,7 @@ fn subject_line(recovery: &Recovery) -> String {
         (Stage::Failback, _) => format!("bring {clusters} back to {storage}"),
         (Stage::Protect | Stage::Resume, action) => {
             let to_target = if target.is_empty() { String::new() } else { format!(" to {target}") };
-            format!("{} of {clusters} from {storage}{to_target}, stage {}", action.word(), plan.stage.word())
+            format!("{} of {clusters} from {storage}{to_target}, stage {}", action.as_str(), plan.stage.as_str())
         }
     }
 }

@@ -90,7 +90,7 @@ impl PullRequestUpdate<'_> {
         let mut report = self.report.clone();
         report.findings.retain(|finding| finding.id != "incident-continued");
 
-        let mut labels = vec!["leeward".to_owned(), format!("leeward/{}", self.recovery.plan.stage.word())];
+        let mut labels = vec!["leeward".to_owned(), format!("leeward/{}", self.recovery.plan.stage.as_str())];
         labels.extend_from_slice(&self.options.labels);
 
         Draft {

@@ -61,7 +61,6 @@ use selection::clusters::select_clusters;
 use selection::incident::resolve_incident;
 use selection::target::choose_target;
 
-pub use super::incidents::{Branches, read_branches as branches_of}; // MOVED
 pub use base::fleet::load_fleet;
 pub use base::incidents::placed;
 pub use base::misplaced_overlay::describe_misplaced;

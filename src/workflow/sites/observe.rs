@@ -91,7 +91,7 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyh
 }
 
 pub(super) fn cluster_request(namespace: &str, name: &str) -> Wanted {
-    Wanted { id: ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (namespace, name)), how: How::Whole }
+    Wanted { id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name), how: How::Whole }
 }
 
 /// Reads clusters from one API server.

@@ -37,7 +37,7 @@ impl CommandContext<'_> {
                 .flag("--incident", &incident.id)
                 .optional_flag("--cluster", self.cluster)
         };
-        let propose = |stage: Stage| for_incident(Propose).flag("--stage", stage.word());
+        let propose = |stage: Stage| for_incident(Propose).flag("--stage", stage.as_str());
 
         let command = match lifecycle::next_step(state, rollout) {
             NextStep::Review => SuggestedCommand::leeward(Preview).flag("--head", &record.proposed.as_ref()?.revision),

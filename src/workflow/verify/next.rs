@@ -62,7 +62,7 @@ fn rerun_command(request: &VerifyRequest, git: &GitSnapshot<'_>, rerun: Rerun<'_
     let command = query
         .suggest(Subcommand::Verify)
         .flag("--incident", &git.proposal.incident().id)
-        .optional_flag("--stage", query.stage.map(Stage::word))
+        .optional_flag("--stage", query.stage.map(Stage::as_str))
         .optional_flag("--cluster", query.cluster.as_ref());
 
     // `--storage` is valid only together with `--test-backup`.
@@ -102,7 +102,7 @@ fn propose_next_stage(request: &VerifyRequest, git: &GitSnapshot<'_>, backup_nam
         .proposal
         .suggest(Subcommand::Propose)
         .flag("--incident", incident_id)
-        .flag("--stage", stage.word())
+        .flag("--stage", stage.as_str())
         .optional_flag("--cluster", cluster)
         .optional_flag("--operator-version", request.operator_version.as_ref());
 

@@ -33,7 +33,7 @@ impl<'a> PollReader<'a> {
 
     /// Returns the id of an object with API version `v1` in the cluster's namespace.
     pub(super) fn object_id(&self, group: &str, kind: &str, name: &str) -> ObjectId {
-        ObjectId::within((group, "v1", kind), (self.namespace, name))
+        ObjectId::namespaced(group, "v1", kind, self.namespace, name)
     }
 
     /// Reads the objects that are not in the cache yet.

@@ -109,7 +109,7 @@ pub(super) fn progress_message(result: &PollResult) -> Option<String> {
         Some(check) if check.name == CheckName::Backup => {
             result.backup_progress.as_ref().unwrap_or(&check.fact).clone()
         }
-        Some(check) => format!("{}: {}", check.name.word(), check.fact),
+        Some(check) => format!("{}: {}", check.name.as_str(), check.fact),
         None => format!("asking again: {}", result.transient_error.as_ref()?.fact),
     };
 

@@ -90,7 +90,7 @@ pub(crate) fn run_child(command: &mut Command) -> ChildRun {
 fn result_line(repo: &Path, job: fn(&Repository) -> anyhow::Result<String>) -> String {
     let result = Repository::open(repo).and_then(|repository| job(&repository));
     let result = result.map_err(|error| ChildError {
-        kind: kind_of(&error).word().to_owned(),
+        kind: kind_of(&error).as_str().to_owned(),
         hint: hint_of(&error).map(ToString::to_string).unwrap_or_default(),
         message: format!("{error:#}"),
     });

@@ -8,9 +8,8 @@ use leeward::diagnose::Cause;
 
 use super::sources::{SourceFile, source_files};
 
-/// The source text that precedes a finding id. The first five are the constructors of `Finding`.
-const ID_PREFIXES: [&str; 10] = [
-    "Finding::of(",
+/// The source text that precedes a finding id. The first four are the constructors of `Finding`.
+const ID_PREFIXES: [&str; 9] = [
     "Finding::new(",
     "Finding::refuse(",
     "Finding::warn(",

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use leeward::render::edit::take_back;
+use leeward::render::yaml_edit::take_back;
 
 use crate::support::repo::TestRepo;
 

@@ -1,7 +1,7 @@
 //! Tests sequences of proposals in one repository: later stages, a second failover on top of the first, a base branch
 //! that changes meanwhile, and the removal of overlays. The real kustomize builds each result.
 
-use leeward::render::edit::take_back;
+use leeward::render::yaml_edit::take_back;
 use serde_json::{Value, json};
 
 use crate::reference_build::build_root;

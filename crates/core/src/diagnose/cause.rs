@@ -200,7 +200,7 @@ impl Remedy {
     }
 }
 
-words! { Remedy:
+impl_as_str! { Remedy:
     Wait "wait", Failover "failover", Buffer "buffer", Rotate "rotate", FixPolicy "fix policy",
     FixWiring "fix wiring", FreeSpace "free space", LookAtDatabase "look at the database", LookFurther "look further",
     Nothing "nothing"
@@ -218,7 +218,7 @@ pub enum Confidence {
     Certain,
 }
 
-words!(Confidence: Possible "possible", Likely "likely", Certain "certain");
+impl_as_str!(Confidence: Possible "possible", Likely "likely", Certain "certain");
 
 #[cfg(test)]
 mod tests {

@@ -63,11 +63,11 @@ pub(super) struct Service {
 
 /// Defines services from rows of the form `name cause, phrases [at hosts] [called suffixes];`. `|` separates values.
 macro_rules! services {
-    ($($name:literal $means:expr, $words:literal $(at $hosts:literal)? $(called $endings:literal)?;)*) => {
+    ($($name:literal $means:expr, $names:literal $(at $hosts:literal)? $(called $endings:literal)?;)*) => {
         &[$(Service {
             name: $name,
             cause: $means,
-            words: $words,
+            words: $names,
             hosts: concat!($($hosts)?),
             endings: concat!($($endings)?),
         }),*]

@@ -36,7 +36,7 @@ pub(crate) fn reachable_states() -> Vec<IncidentState> {
 
 pub(crate) fn describe_state(state: IncidentState) -> String {
     let pitr = if state.is_pitr_paused { ", point-in-time recovery paused" } else { "" };
-    format!("{} at stage {}{pitr}", state.action.word(), state.stage.word())
+    format!("{} at stage {}{pitr}", state.action.as_str(), state.stage.as_str())
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub enum Level {
     Note,
 }
 
-words!(Level: Refuse "refuse", Warn "warn", Note "note");
+impl_as_str!(Level: Refuse "refuse", Warn "warn", Note "note");
 
 /// A problem or remark to report to the user.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

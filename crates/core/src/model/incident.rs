@@ -41,7 +41,7 @@ impl Action {
 }
 
 /// A step of an incident.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema, ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Stage {
     /// Backups flow again.
@@ -69,9 +69,9 @@ impl Stage {
     }
 }
 
-words!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move");
+impl_as_str!(Action: Failover "failover", Buffer "buffer", Rotate "rotate", Move "move");
 
-words!(Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
+impl_as_str!(Stage: Protect "protect", Resume "resume", Failback "failback", Cleanup "cleanup");
 
 /// The file `incident.yaml` of one cluster.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

@@ -29,11 +29,6 @@ pub struct ObjectId {
 pub type Key<T> = (T, T, Option<T>, T);
 
 impl ObjectId {
-    /// Calls [`Self::namespaced`].
-    pub fn within((group, version, kind): (&str, &str, &str), (namespace, name): (&str, &str)) -> Self {
-        Self::namespaced(group, version, kind, namespace, name)
-    }
-
     pub fn namespaced(group: &str, version: &str, kind: &str, namespace: &str, name: &str) -> Self {
         Self {
             group: group.to_owned(),

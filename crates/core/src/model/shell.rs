@@ -2,11 +2,8 @@
 //!
 //! The names come from a repository. They must not be interpreted as shell syntax or as options.
 
-use std::path::Path;
-
 use super::object::ObjectId;
-pub use crate::suggestion::quoted;
-use crate::suggestion::{Arguments, SuggestedCommand}; // MOVED
+use crate::suggestion::{Arguments, SuggestedCommand, quoted};
 
 /// Returns prose as a comment without shell syntax. An interactive zsh does not treat a pasted `#` line as a comment.
 pub fn comment(text: &str) -> String {
@@ -49,11 +46,6 @@ pub fn kubectl_command_for(verb: &'static str, id: &ObjectId) -> Option<Suggeste
     kubectl_command(verb, &qualified_kind(id), &id.name, id.namespace.as_deref())
 }
 
-/// Returns [`kubectl_command`] as a shell line.
-pub fn kubectl(verb: &str, (kind, name, namespace): (&str, &str, Option<&str>)) -> Option<String> {
-    Some(format!("kubectl {verb} {}", object_arguments(kind, name, namespace)?))
-}
-
 /// Returns [`kubectl_command_for`] as a line for a shell script.
 // RENAME: kubectl_line
 pub fn kubectl_of(verb: &str, id: &ObjectId) -> Option<String> {
@@ -72,11 +64,6 @@ fn object_arguments(kind: &str, name: &str, namespace: Option<&str>) -> Option<A
 /// Returns `KIND.GROUP`, because several API groups can have a kind with the same name.
 fn qualified_kind(id: &ObjectId) -> String {
     if id.group.is_empty() { id.kind.clone() } else { format!("{}.{}", id.kind, id.group) }
-}
-
-/// Returns `git -C REPO`, or only `git` for the current directory.
-pub fn git_in(repo: &Path) -> String {
-    if repo == Path::new(".") { "git".to_owned() } else { format!("git -C {}", quoted(&repo.to_string_lossy())) }
 }
 
 #[cfg(test)]

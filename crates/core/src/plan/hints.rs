@@ -22,7 +22,7 @@ pub fn repair_command(incident: &Incident) -> SuggestedCommand {
 
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--incident", &incident.id)
-        .flag("--stage", incident.stage.word())
+        .flag("--stage", incident.stage.as_str())
         .flag("--cluster", incident.cluster.shown())
         .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
 }

@@ -13,5 +13,3 @@ pub mod restore;
 mod template;
 pub mod variables;
 pub mod yaml_edit;
-
-pub use yaml_edit as edit; // MOVED

@@ -13,7 +13,7 @@ use minijinja::{
 };
 use serde::Serialize;
 
-use crate::model::shell::quoted;
+use crate::suggestion::quoted;
 
 /// Every template by name; a test compares this table with the folder.
 const TEMPLATES: [(&str, &str); 8] = [

@@ -99,7 +99,7 @@ impl HeldLine {
             completed: backup.completed,
             destination: backup.destination.clone(),
             bytes,
-            kept: retained.kept.word(),
+            kept: retained.kept.as_str(),
             runs_left: retained.runs_left,
             about: retained.about,
             leaves_data: retained.leaves_data,

@@ -42,7 +42,7 @@ impl FindingLine {
     // RENAME: new
     pub fn of(finding: &Finding) -> Self {
         let Finding { id, level, fact, hint } = finding.clone();
-        Self { id: id.to_owned(), level: level.word().to_owned(), fact, hint }
+        Self { id: id.to_owned(), level: level.as_str().to_owned(), fact, hint }
     }
     fn label(&self) -> Label {
         match self.level.as_str() {

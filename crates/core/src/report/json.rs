@@ -29,7 +29,7 @@ struct FailureBody<'a> {
 
 // RENAME: failure_json
 pub fn failure(kind: Kind, error: &str, causes: &[String], hint: Option<&str>) -> String {
-    answer("Failure", &FailureBody { reason: kind.word(), exit_code: kind.exit_code(), error, causes, hint })
+    answer("Failure", &FailureBody { reason: kind.as_str(), exit_code: kind.exit_code(), error, causes, hint })
 }
 
 /// Returns pretty-printed JSON with a final line break.

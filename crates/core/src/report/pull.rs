@@ -15,9 +15,9 @@ pub fn pull_title(report: &PlanReport) -> String {
         several => format!("{} clusters", several.len()),
     };
     let to = if report.target.is_empty() { String::new() } else { format!(" to {}", report.target) };
-    let action = report.action.word();
+    let action = report.action.as_str();
     let from = &report.storage;
-    escaped(&format!("backup: {action} of {clusters} from {from}{to}, stage {}", report.stage.word()))
+    escaped(&format!("backup: {action} of {clusters} from {from}{to}, stage {}", report.stage.as_str()))
 }
 
 /// Returns the body in at most `max_bytes`. If it is too long, the diffs of the objects are dropped first.

@@ -52,7 +52,7 @@ impl Report for WithdrawalReport {
     const KIND: &'static str = "Withdrawal";
 
     fn heading(&self) -> String {
-        format!("Withdrawn: incident {}, stage {}", self.incident, self.stage.word())
+        format!("Withdrawn: incident {}, stage {}", self.incident, self.stage.as_str())
     }
 
     fn styled_text(&self, _with_details: bool) -> StyledText {

@@ -91,7 +91,7 @@ impl From<Arguments> for Hint {
 
 impl From<String> for Hint {
     fn from(advice: String) -> Self {
-        super::legacy::parse(&advice).unwrap_or(Self::Advice(advice))
+        Self::Advice(advice)
     }
 }
 

@@ -7,7 +7,6 @@ mod arguments;
 mod command;
 mod effects;
 mod hint;
-mod legacy;
 mod quote;
 #[cfg(test)]
 mod tests;

@@ -26,7 +26,7 @@ fn flux_source_id(kustomization: &Value) -> Option<ObjectId> {
     let name = non_empty(&source["name"])?;
     let namespace = non_empty(&source["namespace"]).or(non_empty(&kustomization["metadata"]["namespace"]))?;
 
-    Some(ObjectId::within(("source.toolkit.fluxcd.io", "v1", kind), (namespace, name)))
+    Some(ObjectId::namespaced("source.toolkit.fluxcd.io", "v1", kind, namespace, name))
 }
 
 fn non_empty(value: &Value) -> Option<&str> {

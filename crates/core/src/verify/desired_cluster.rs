@@ -37,7 +37,7 @@ impl DesiredCluster {
 
     /// Returns the id of the live `PerconaXtraDBCluster`.
     pub fn object_id(&self) -> ObjectId {
-        ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (&self.namespace, self.name()))
+        ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, &self.namespace, self.name())
     }
 
     /// Finds the backup settings that the live object lacks. `schemas` has the API server's schemas by API version.

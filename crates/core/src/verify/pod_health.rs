@@ -86,7 +86,7 @@ pub fn explain_crash(
 
     let message = match likeliest.cause {
         Cause::CannotTell | Cause::Healthy => "it failed, and its log names no cause".to_owned(),
-        cause => format!("{}: {} ({})", cause.name(), cause.claim(), likeliest.confidence.word()),
+        cause => format!("{}: {} ({})", cause.name(), cause.claim(), likeliest.confidence.as_str()),
     };
     let is_permanent = likeliest.confidence == Confidence::Certain && persists_after_retry(likeliest.cause);
     FailingPod { pod: name, fact: message, is_sure: is_permanent, hint }

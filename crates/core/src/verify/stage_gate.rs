@@ -75,10 +75,15 @@ mod tests {
                 assert_eq!(blocker_if(name, outcome), Some(MissingCheck::Says(name, outcome)));
             }
             let expected = MUST_PASS.contains(&name).then_some(MissingCheck::Says(name, CannotTell));
-            assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.word());
+            assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.as_str());
             let rest: Vec<_> = ALL.iter().filter(|other| **other != name).map(|other| (*other, Passed)).collect();
             let is_needed = MUST_PASS.contains(&name) || name == Applied;
-            assert_eq!(missing_for_resume(&rest), is_needed.then_some(MissingCheck::Missing(name)), "{}", name.word());
+            assert_eq!(
+                missing_for_resume(&rest),
+                is_needed.then_some(MissingCheck::Missing(name)),
+                "{}",
+                name.as_str()
+            );
         }
     }
 }

@@ -125,7 +125,7 @@ impl Attempt<'_> {
 
     fn has_matching_labels(&self, object: &Value) -> bool {
         let labels = &object["metadata"]["labels"];
-        labels[INCIDENT_LABEL] == self.proof.incident && labels[STAGE_LABEL] == self.stage.word()
+        labels[INCIDENT_LABEL] == self.proof.incident && labels[STAGE_LABEL] == self.stage.as_str()
     }
 
     /// Returns the newest backup on the new storages since the change, such as a scheduled one. Finished ones win.
@@ -170,7 +170,7 @@ impl Attempt<'_> {
                 "namespace": self.namespace,
                 "labels": {
                     INCIDENT_LABEL: self.proof.incident,
-                    STAGE_LABEL: self.stage.word(),
+                    STAGE_LABEL: self.stage.as_str(),
                     CHANGE_LABEL: self.proof.change,
                 },
                 "annotations": {

@@ -32,7 +32,7 @@ pub enum CheckName {
     Objects,
 }
 
-words! { CheckName:
+impl_as_str! { CheckName:
     Merged "merged", Applied "applied", Intended "intended", Observed "observed", Secret "secret", Lock "lock",
     Collector "collector", Backup "backup", Place "place", Objects "objects"
 }
@@ -62,7 +62,7 @@ impl Outcome {
     }
 }
 
-words!(Outcome: Passed "passed", CannotTell "cannot tell", Waiting "waiting", Failed "failed");
+impl_as_str!(Outcome: Passed "passed", CannotTell "cannot tell", Waiting "waiting", Failed "failed");
 
 /// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

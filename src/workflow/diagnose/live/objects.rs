@@ -33,7 +33,7 @@ struct ListQuery {
 pub(super) fn read(client: &Cluster, mut snapshot: Snapshot) -> anyhow::Result<Snapshot> {
     let namespace = snapshot.namespace.clone();
     let name = snapshot.name.clone();
-    let id = ObjectId::within((PXC_GROUP, "v1", PXC_KIND), (&namespace, &name));
+    let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, &namespace, &name);
     match read_round(client, &mut snapshot, Some(&id), initial_queries(&namespace, &name)) {
         Some(Reading::Found(object)) => snapshot.cluster = Some(object),
         Some(Reading::Absent(Absence::Kind)) => {
@@ -148,7 +148,7 @@ fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
     // Backups wait for a Lease unless they may run in parallel.
     let uses_lease = observed.block.as_ref().is_some_and(|spec| !spec.allows_parallel());
     let lock = format!("pxc-{}-backup-lock", observed.name);
-    let lease = ObjectId::within(("coordination.k8s.io", "v1", "Lease"), (&observed.namespace, &lock));
+    let lease = ObjectId::namespaced("coordination.k8s.io", "v1", "Lease", &observed.namespace, &lock);
     match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
         Some(Reading::Found(object)) => snapshot.lease = Some(object),
         Some(Reading::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),

@@ -18,7 +18,7 @@ use crate::model::version::{Quirk, Rules, Version};
 pub(super) fn read(client: &Cluster, observed: &Observed) -> (StorageSecrets, Vec<Unseen>) {
     let storages = observed.block.iter().flat_map(|spec| spec.storages.values());
     let names: BTreeSet<&str> = storages.flat_map(secret_names).collect();
-    let id = |name: &str| ObjectId::within(("", "v1", "Secret"), (&observed.namespace, name));
+    let id = |name: &str| ObjectId::namespaced("", "v1", "Secret", &observed.namespace, name);
     let requests = names.iter().map(|name| Wanted { id: id(name), how: How::Whole });
     let version = observed.cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
     let mut secrets = BTreeMap::new();

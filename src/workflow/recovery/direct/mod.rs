@@ -104,7 +104,7 @@ impl Recovery {
         let is_idle = self.plan.clusters.iter().all(|plan| plan.effect.is_empty());
 
         if stage == Stage::Cleanup || (stage == Stage::Failback && is_idle) {
-            let message = format!("stage {} changes files, not the cluster", stage.word());
+            let message = format!("stage {} changes files, not the cluster", stage.as_str());
             return Err(refused(message).hint("leave out --direct"));
         }
 

@@ -85,7 +85,7 @@ impl BackupRequirement<'_> {
             return Some(format!("is for incident `{id}` ({opened_at}), not for {expected}"));
         }
         if self.stage == Stage::Resume && verdict.stage != Stage::Protect {
-            return Some(format!("is for stage {}, not for protect", verdict.stage.word()));
+            return Some(format!("is for stage {}, not for protect", verdict.stage.as_str()));
         }
         let verified_at: Timestamp = verdict.at.parse().ok()?;
         if verified_at > self.now.saturating_add(MAX_CLOCK_SKEW).unwrap_or(self.now) {
@@ -207,9 +207,9 @@ fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
         check.map(|check| sanitize_line(&check.fact)).unwrap_or_default()
     };
     match verify::missing_for_resume(&checks) {
-        Some(MissingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.word())),
+        Some(MissingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.as_str())),
         Some(MissingCheck::Says(name, outcome)) => {
-            let check = name.word();
+            let check = name.as_str();
             let message = check_message(name);
             Some(match outcome {
                 Outcome::Failed => format!("says that check `{check}` failed: {message}"),
@@ -220,7 +220,7 @@ fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
         None => {
             let worst = checks.iter().map(|(_, outcome)| *outcome).max()?;
             let overall = verdict.verdict;
-            (overall != worst).then(|| format!("says `{}`, but its checks say `{}`", overall.word(), worst.word()))
+            (overall != worst).then(|| format!("says `{}`, but its checks say `{}`", overall.as_str(), worst.as_str()))
         }
     }
 }

@@ -55,7 +55,7 @@ pub(super) fn resolve_target(
                 .into())
         }
         (Target::S3(_), Action::Buffer) | (Target::Filesystem(_), Action::Failover) => {
-            Err(usage(format!("target `{name}` cannot be used for a {}", resolved.action.word()))
+            Err(usage(format!("target `{name}` cannot be used for a {}", resolved.action.as_str()))
                 .hint(action_mismatch_hint(state, resolved, name))
                 .into())
         }

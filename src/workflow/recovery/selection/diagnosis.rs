@@ -76,13 +76,13 @@ impl Diagnosis {
     pub(crate) fn summarize(&self) -> String {
         let leading = &self.0.leading;
         let line = leading.evidence.first().map(|citation| format!(", {}: {}", citation.at(), citation.text));
-        format!("diagnosed {} ({}){}", self.cause(), leading.confidence.word(), line.unwrap_or_default())
+        format!("diagnosed {} ({}){}", self.cause(), leading.confidence.as_str(), line.unwrap_or_default())
     }
 
     /// Returns a finding if the diagnosis does not recommend `action`.
     pub(crate) fn check_action(&self, action: Action) -> Option<Finding> {
         let cause = self.0.leading.cause;
-        let confidence = self.0.leading.confidence.word();
+        let confidence = self.0.leading.confidence.as_str();
         let remedy = cause.remedy();
         let is_recommended = match remedy {
             Remedy::Failover => matches!(action, Action::Failover | Action::Buffer),
@@ -99,15 +99,15 @@ impl Diagnosis {
         let message = format!(
             "the diagnosis is {} ({confidence}), which calls for {}, not for a {}: {}",
             cause.name(),
-            remedy.word(),
-            action.word(),
+            remedy.as_str(),
+            action.as_str(),
             cause.advice()
         );
         let finding = Finding::warn("diagnosis-contradicts", message);
         Some(match remedy.action() {
             Some(Action::Rotate) => finding.hint(Hint::flag("--action", "rotate")),
             Some(other) => {
-                finding.hint(Arguments::new().flag("--action", other.word()).flag("--to", placeholder("TARGET")))
+                finding.hint(Arguments::new().flag("--action", other.as_str()).flag("--to", placeholder("TARGET")))
             }
             None => finding,
         })

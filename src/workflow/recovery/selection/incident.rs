@@ -68,7 +68,7 @@ pub(crate) fn resolve_incident(
         (None, None) => incident_id(&selected[0].storage, now, &taken_ids)?,
     };
     if let Some(open) = open.filter(|open| open.action != action) {
-        let message = format!("incident `{id}` is a {}, not a {}", open.action.word(), action.word());
+        let message = format!("incident `{id}` is a {}, not a {}", open.action.as_str(), action.as_str());
         return Err(refused(message).hint("leave out --incident").into());
     }
     refuse_dropping_clusters(state, &id, selected)?;
@@ -177,7 +177,7 @@ fn describe_open_incidents(known: &[Incident], open: Option<&Incident>, endpoint
 
     let mut findings = Vec::from_iter(continued);
     for Incident { id, action, .. } in others {
-        let message = format!("incident `{id}` ({}) is open for the same endpoint too", action.word());
+        let message = format!("incident `{id}` ({}) is open for the same endpoint too", action.as_str());
         findings.push(Finding::warn("incident-open", message));
     }
     findings

@@ -86,7 +86,7 @@ fn refuse_unfinished(merged: &Incident, subject: &Subject) -> Result<(), Finding
     let is_requested = subject.incident_in_base.as_ref().is_some_and(|requested| requested.id == merged.id);
     let other_incident = if is_requested { None } else { Some(&merged.id) };
     let stage_hint = |stage: Stage| {
-        Hint::Flags(Arguments::new().optional_flag("--incident", other_incident).flag("--stage", stage.word()))
+        Hint::Flags(Arguments::new().optional_flag("--incident", other_incident).flag("--stage", stage.as_str()))
     };
     let (message, hint) = match merged.action {
         _ if merged.stage == Stage::Failback && state.is_pitr_paused => (

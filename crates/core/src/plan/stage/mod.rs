@@ -33,7 +33,7 @@ fn refuse_passed_stage(request: &Request, subject: &Subject) -> Result<(), Findi
         return Ok(());
     }
 
-    let stage = merged.stage.word();
+    let stage = merged.stage.as_str();
     let message = format!("incident `{}` is already at stage {stage}", merged.id);
     Err(Finding::refuse("stage-passed", message).hint(Hint::flag("--stage", stage)))
 }

@@ -22,7 +22,7 @@ use crate::suggestion::Hint;
 pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
     let Some(merged) = &subject.incident_in_base else {
         let message = format!("stage protect of incident `{}` is not merged yet", request.incident);
-        return Err(Finding::refuse("stage-order", message).hint(Hint::flag("--stage", Stage::Protect.word())));
+        return Err(Finding::refuse("stage-order", message).hint(Hint::flag("--stage", Stage::Protect.as_str())));
     };
     if merged.pitr.was_enabled && merged.action == Action::Buffer {
         let message = "volumes cannot hold binlogs: move the backups to S3 to turn point-in-time recovery on again";

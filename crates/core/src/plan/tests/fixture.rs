@@ -201,7 +201,7 @@ impl PlanCase {
         let findings = self.plan().findings.into_iter().filter(|finding| finding.id == id);
         let lines = findings.map(|finding| {
             let hint = finding.hint.map(|hint| format!("\n  hint: {hint}")).unwrap_or_default();
-            format!("{}: {}{hint}", finding.level.word(), finding.fact)
+            format!("{}: {}{hint}", finding.level.as_str(), finding.fact)
         });
         lines.collect::<Vec<_>>().join("\n")
     }

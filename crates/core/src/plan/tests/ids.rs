@@ -4,16 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The source text that precedes a finding id.
-const ID_PREFIXES: &[&str] = &[
-    "Finding::of(",
-    "Finding::new(",
-    "Finding::refuse(",
-    "Finding::warn(",
-    "Finding::note(",
-    "id: ",
-    "add(",
-    "let id = ",
-];
+const ID_PREFIXES: &[&str] =
+    &["Finding::new(", "Finding::refuse(", "Finding::warn(", "Finding::note(", "id: ", "add(", "let id = "];
 
 /// The contents of the module's files.
 struct PlanSources {

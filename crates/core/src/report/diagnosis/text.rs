@@ -37,7 +37,7 @@ pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> StyledT
         clock::urgent(&mut writer, &report.clock);
     }
     write_read_errors(&mut writer, site.map_or(&[], |site| &site.unseen));
-    writer.rows("to do", [format!("{}: {}", report.calls_for.word(), report.advice)]);
+    writer.rows("to do", [format!("{}: {}", report.calls_for.as_str(), report.advice)]);
     let hidden = [(report.others.len(), "other cause", "other causes"), (report.notes.len(), "note", "notes")];
     let hidden = hidden.into_iter().filter(|(count, ..)| *count > 0 && !with_details);
     let hidden: Vec<String> = hidden.map(|(count, singular, plural)| counted(count, singular, plural)).collect();
@@ -82,7 +82,7 @@ fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
 fn headline(suspect: &SuspectLine) -> String {
     let sentence = format!("{}: {}", suspect.cause.name(), suspect.claim);
     // An unknown cause has no confidence.
-    if suspect.cause == Cause::CannotTell { sentence } else { format!("{sentence} ({})", suspect.confidence.word()) }
+    if suspect.cause == Cause::CannotTell { sentence } else { format!("{sentence} ({})", suspect.confidence.as_str()) }
 }
 
 // RENAME: describe_target

@@ -143,8 +143,8 @@ impl Report for PlanReport {
 
     /// Returns, for example, `Failover: incident minio-a-1122, stage protect`.
     fn heading(&self) -> String {
-        let (first, rest) = self.action.word().split_at(1);
-        format!("{}{rest}: incident {}, stage {}", first.to_uppercase(), self.incident, self.stage.word())
+        let (first, rest) = self.action.as_str().split_at(1);
+        format!("{}{rest}: incident {}, stage {}", first.to_uppercase(), self.incident, self.stage.as_str())
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {

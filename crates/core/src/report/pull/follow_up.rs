@@ -54,18 +54,18 @@ impl FollowUp {
 
     fn undo_command(&self, undo: Undo, report: &PlanReport) -> Option<SuggestedCommand> {
         let incident = &report.incident;
-        let failback = Arguments::new().flag("--incident", incident).flag("--stage", Stage::Failback.word());
+        let failback = Arguments::new().flag("--incident", incident).flag("--stage", Stage::Failback.as_str());
 
         let command = match undo {
             Undo::Withdraw => {
-                SuggestedCommand::leeward(Subcommand::Withdraw).operand(incident).flag("--stage", report.stage.word())
+                SuggestedCommand::leeward(Subcommand::Withdraw).operand(incident).flag("--stage", report.stage.as_str())
             }
             Undo::Failback(_) => SuggestedCommand::leeward(Subcommand::Propose)
                 .append(&failback)
                 .flag("--context", placeholder("NAME"))
                 .switch("--pr"),
             Undo::NewIncident => SuggestedCommand::leeward(Subcommand::Plan)
-                .flag("--action", report.action.word())
+                .flag("--action", report.action.as_str())
                 .flag("--storage", &report.storage),
             Undo::Revert | Undo::LaterIncidentFirst | Undo::Nothing => return None,
         };

@@ -37,7 +37,7 @@ pub struct StatusReport {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Standing")]
-// RENAME: GitState
+// RENAME: IncidentGitState
 pub enum Standing {
     /// On a branch of leeward, not in the base.
     Proposed,
@@ -176,7 +176,7 @@ pub struct LiveBackup {
 }
 
 // The text after the stage in the column `STAGE`.
-words! { Standing:
+impl_as_str! { Standing:
     Proposed "proposed", Abandoned "abandoned", InBase "", Edited "edited by hand", WithoutEffect "without effect",
     EffectUnknown "effect unknown", Superseded "superseded", TakenOut "taken out", ClusterGone "cluster gone",
     Unreadable "unreadable"
@@ -187,10 +187,13 @@ impl IncidentLine {
     fn describe_stage(&self) -> String {
         let is_only_proposed = matches!(self.standing, Standing::Proposed | Standing::Abandoned);
         let next_proposal = self.proposed.as_ref().filter(|_| !is_only_proposed).map(|proposed| {
-            format!("{} {}", proposed.stage.word(), if proposed.is_abandoned { "abandoned" } else { "proposed" })
+            format!("{} {}", proposed.stage.as_str(), if proposed.is_abandoned { "abandoned" } else { "proposed" })
         });
-        let parts =
-            [self.stage.map_or("", Stage::word), self.standing.word(), next_proposal.as_deref().unwrap_or_default()];
+        let parts = [
+            self.stage.map_or("", Stage::as_str),
+            self.standing.as_str(),
+            next_proposal.as_deref().unwrap_or_default(),
+        ];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
     }
 

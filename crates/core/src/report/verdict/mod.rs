@@ -95,7 +95,7 @@ impl Report for VerdictReport {
     const KIND: &'static str = "Verdict";
 
     fn heading(&self) -> String {
-        format!("{}: incident {}, stage {}", self.verdict.word(), self.incident, self.stage.word())
+        format!("{}: incident {}, stage {}", self.verdict.as_str(), self.incident, self.stage.as_str())
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {

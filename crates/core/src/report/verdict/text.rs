@@ -21,7 +21,7 @@ pub(super) fn verdict(report: &VerdictReport, with_details: bool) -> StyledText 
     for check in report.checks.iter().filter(is_shown) {
         let style = if check.outcome == Outcome::Failed { Style::Error } else { Style::Plain };
         for (number, part) in wrapped(&check.fact, WIDTH - INDENT).iter().enumerate() {
-            let (outcome, name) = if number == 0 { (check.outcome.word(), check.name.word()) } else { ("", "") };
+            let (outcome, name) = if number == 0 { (check.outcome.as_str(), check.name.as_str()) } else { ("", "") };
             writer.styled_line(style, &format!("{outcome:<11}  {name:<9}  {part}"));
         }
         writer.hint(INDENT, check.hint.as_ref());
@@ -36,7 +36,7 @@ fn headline(report: &VerdictReport) -> String {
     let total = counted(report.checks.len(), "check", "checks");
     let others =
         [Outcome::Failed, Outcome::Waiting, Outcome::CannotTell].into_iter().filter(|outcome| count(*outcome) > 0);
-    let others = others.map(|outcome| format!("{} {}", count(outcome), outcome.word()));
+    let others = others.map(|outcome| format!("{} {}", count(outcome), outcome.as_str()));
     let passed = std::iter::once(format!("{} of {total} passed", count(Outcome::Passed)));
     passed.chain(others).collect::<Vec<_>>().join(", ") + &describe_elapsed_time(report).unwrap_or_default()
 }
