@@ -29,7 +29,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use jiff::Timestamp;
 use serde::Serialize;
 
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 
 pub use backups::BackupsArgs;
 pub use build::{BuildArgs, BuilderArgs, LoadRestrictor};
@@ -42,7 +42,7 @@ pub use recovery::{
     Activation, IncidentArgs, PlanArgs, ProposeArgs, RecoveryArgs, RepositoryArgs, SelectionArgs, TargetArgs,
 };
 pub use repeat::repeat_flags;
-pub use status::{ClockArgs, StatusArgs, StatusForgeArgs, WhichArgs};
+pub use status::{ClockArgs, IncidentFilterArgs, StatusArgs, StatusForgeArgs};
 pub use verify::{BackupArgs, ProposalArgs, SecretUse, VerifyArgs, VerifyLiveArgs, WaitArgs};
 pub use withdraw::WithdrawArgs;
 
@@ -60,8 +60,7 @@ const VERSION: &str = concat!(
 #[command(mut_args = help::group_output_flag, mut_subcommands = help::arrange)]
 pub struct Cli {
     #[command(subcommand)]
-    // RENAME: command
-    pub verb: Verb,
+    pub command: CliCommand,
 
     /// Format of the answer
     #[arg(long, global = true, value_enum, default_value_t = Format::Text, env = "LEEWARD_FORMAT", hide_env = true)]
@@ -110,8 +109,7 @@ pub enum Color {
 }
 
 #[derive(Debug, Subcommand)]
-// RENAME: CliCommand
-pub enum Verb {
+pub enum CliCommand {
     /// Show a recovery on a small GitOps repository in a temporary folder
     Demo(DemoArgs),
     /// Print a kustomization as `kustomize build` does
@@ -153,7 +151,7 @@ pub enum Verb {
     Overview(Box<StatusArgs>),
 }
 
-impl Verb {
+impl CliCommand {
     /// Returns the name of the command as the user types it.
     pub fn name(&self) -> &'static str {
         match self {
@@ -175,8 +173,7 @@ impl Verb {
     }
 
     /// Returns the values of `--repo` and `--base`.
-    // RENAME: repo_and_base
-    pub fn place(&self) -> (&Path, Option<&str>) {
+    pub fn repo_and_base(&self) -> (&Path, Option<&str>) {
         let (repo, base) = match self {
             Self::Build(args) => (&args.repo, &args.base),
             Self::Diagnose(args) => (&args.probe.repo, &args.probe.base),
@@ -186,7 +183,7 @@ impl Verb {
             Self::Verify(args) => (&args.proposal.repo, &args.proposal.base),
             Self::Backups(args) => (&args.repo, &args.base),
             Self::Key(args) => (&args.repo, &args.base),
-            Self::Status(args) | Self::Overview(args) => (&args.which.repo, &args.which.base),
+            Self::Status(args) | Self::Overview(args) => (&args.filter.repo, &args.filter.base),
             Self::Withdraw(args) => (&args.repo, &args.base),
             Self::Demo(_) | Self::Schema { .. } | Self::Completions { .. } | Self::Man => {
                 return (Path::new("."), None);
@@ -210,8 +207,8 @@ pub struct ClusterArgs {
 }
 
 impl ClusterArgs {
-    pub fn to_access(&self, timeout: std::time::Duration) -> Access {
-        Access::named(self.context.as_ref(), self.kubeconfig.as_ref(), timeout)
+    pub fn to_access(&self, timeout: std::time::Duration) -> KubeOptions {
+        KubeOptions::new(self.context.as_ref(), self.kubeconfig.as_ref(), timeout)
     }
 
     /// Returns these flags for a suggested command.
@@ -229,8 +226,7 @@ impl ClusterArgs {
     }
 
     /// Returns whether `--context` or `--kubeconfig` is set.
-    // RENAME: is_explicit
-    pub fn is_named(&self) -> bool {
+    pub fn is_explicit(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()
     }
 }

@@ -19,8 +19,7 @@ const CERTIFICATE_PROBLEMS: [(&str, &str); 5] = [
 
 /// The reason why a request got no response.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ConnectionError
-pub(crate) enum Broken {
+pub(crate) enum ConnectionError {
     /// The server's certificate is not trusted.
     Certificate,
     /// The proxy could not connect to the server.
@@ -28,23 +27,23 @@ pub(crate) enum Broken {
     /// Nothing listens on the port.
     Refused,
     /// Connecting took too long.
-    // RENAME: TimedOut
-    Late,
+    TimedOut,
     /// The server closed the connection during the TLS handshake.
     Handshake,
     /// The connection broke before the response was complete.
-    // RENAME: Interrupted
-    Cut,
+    Interrupted,
     /// A DNS, routing or TLS configuration error, which a retry does not fix.
-    // RENAME: Permanent
-    Lasting,
+    Permanent,
 }
 
 /// Returns the kind of a connection error and a message for the user.
 ///
 /// `unknown_ca_clause` completes the sentence "the certificate is signed by a CA that ...".
-// RENAME: classify_connection_error
-pub(crate) fn unsent(error: &(dyn Error + 'static), server: &str, unknown_ca_clause: &str) -> (Broken, String) {
+pub(crate) fn classify_connection_error(
+    error: &(dyn Error + 'static),
+    server: &str,
+    unknown_ca_clause: &str,
+) -> (ConnectionError, String) {
     // `std::io::Error` hides its cause from `source`.
     let causes: Vec<_> = std::iter::successors(Some(error), |&cause| {
         let inner = cause.downcast_ref::<io::Error>().and_then(io::Error::get_ref);
@@ -62,39 +61,38 @@ pub(crate) fn unsent(error: &(dyn Error + 'static), server: &str, unknown_ca_cla
             None if message.contains("unknownissuer") => format!("is signed by a CA that {unknown_ca_clause}"),
             None => "is not valid".to_owned(),
         };
-        return (Broken::Certificate, format!("the certificate of `{server}` {problem}"));
+        return (ConnectionError::Certificate, format!("the certificate of `{server}` {problem}"));
     }
     let is_connecting = mentions(&["client error (connect)"]);
     match causes.iter().find_map(|cause| Some(cause.downcast_ref::<io::Error>()?.kind())) {
         _ if mentions(&["dns error", "failed to lookup"]) => {
             let preposition = if server.contains("://") { "in " } else { "" };
-            (Broken::Lasting, format!("the host name {preposition}`{server}` does not resolve"))
+            (ConnectionError::Permanent, format!("the host name {preposition}`{server}` does not resolve"))
         }
         _ if mentions(&["tunnel", "proxy", "socks"]) => {
-            (Broken::Proxy, format!("the proxy cannot connect to `{server}`"))
+            (ConnectionError::Proxy, format!("the proxy cannot connect to `{server}`"))
         }
-        Some(ErrorKind::ConnectionRefused) => (Broken::Refused, format!("`{server}` refuses the connection")),
+        Some(ErrorKind::ConnectionRefused) => (ConnectionError::Refused, format!("`{server}` refuses the connection")),
         Some(ErrorKind::NetworkUnreachable | ErrorKind::HostUnreachable) => {
-            (Broken::Lasting, format!("there is no network route to `{server}`"))
+            (ConnectionError::Permanent, format!("there is no network route to `{server}`"))
         }
         kind if is_connecting && (kind == Some(ErrorKind::TimedOut) || mentions(&["operation timed out"])) => {
-            (Broken::Late, format!("connecting to `{server}` took too long"))
+            (ConnectionError::TimedOut, format!("connecting to `{server}` took too long"))
         }
         // This also happens if the server is shutting down, or if its load balancer has no backend left.
         _ if mentions(&["tls handshake eof"]) => {
             let reason = "it is stopping, or does not use TLS";
-            (Broken::Handshake, format!("`{server}` closes the connection during the TLS handshake: {reason}"))
+            (ConnectionError::Handshake, format!("`{server}` closes the connection during the TLS handshake: {reason}"))
         }
         _ if mentions(&["received fatal alert", "received corrupt message", "tls handshake"]) => {
             let reason = "or it requires a valid client certificate";
-            (Broken::Lasting, format!("no TLS version or cipher in common with `{server}`, {reason}"))
+            (ConnectionError::Permanent, format!("no TLS version or cipher in common with `{server}`, {reason}"))
         }
-        _ => (Broken::Cut, cut(server)),
+        _ => (ConnectionError::Interrupted, interrupted_message(server)),
     }
 }
 
-// RENAME: interrupted_message
-pub(crate) fn cut(server: &str) -> String {
+pub(crate) fn interrupted_message(server: &str) -> String {
     format!("the connection to `{server}` broke before the answer was complete")
 }
 

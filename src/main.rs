@@ -2,9 +2,9 @@
 
 use std::process::ExitCode;
 
-use leeward::cli::{Cli, Color, Format, Verb};
+use leeward::cli::{Cli, CliCommand, Color, Format};
 use leeward::console::{Console, progress, to_ansi};
-use leeward::failure::{Kind, hint_of, kind_of};
+use leeward::failure::{FailureKind, hint_of, kind_of};
 use leeward::workflow::recovery::Undecided;
 use leeward::{commands, report, verbose};
 
@@ -21,7 +21,7 @@ fn main() -> ExitCode {
         Err(error) => return report_parse_error(&error),
     };
 
-    let reports_own_progress = matches!(cli.verb, Verb::Verify(_));
+    let reports_own_progress = matches!(cli.command, CliCommand::Verify(_));
     if cli.verbose {
         verbose::log_calls(progress::log_line);
     } else if progress::can_redraw() && !reports_own_progress {
@@ -41,11 +41,11 @@ fn main() -> ExitCode {
 
 /// Inside a Git repository, a missing command selects the overview instead of the help.
 fn parse_command_line() -> Result<Cli, clap::Error> {
-    Cli::read(std::env::args_os())
+    Cli::parse_args(std::env::args_os())
         .or_else(|error| Cli::parse_overview(std::env::args_os(), &error).filter(commands::has_repository).ok_or(error))
 }
 
-fn print_output(cli: &Cli, console: &Console, output: commands::Answer) -> ExitCode {
+fn print_output(cli: &Cli, console: &Console, output: commands::CommandOutput) -> ExitCode {
     let text = output.styled.as_ref().map_or(output.text, to_ansi);
 
     let mut written = Ok(());
@@ -61,17 +61,17 @@ fn print_output(cli: &Cli, console: &Console, output: commands::Answer) -> ExitC
     if let Some(failure) = output.failure {
         print_error(cli, console, &failure.into(), cli.format == Format::Json && text.is_empty());
     }
-    ExitCode::from(if written.is_ok() { output.code } else { WRITE_FAILED })
+    ExitCode::from(if written.is_ok() { output.exit_code } else { WRITE_FAILED })
 }
 
 /// Prints an error to stderr and, if `also_as_json` is set, as a JSON document to stdout.
 fn print_error(cli: &Cli, console: &Console, error: &anyhow::Error, also_as_json: bool) {
     progress::finish();
 
-    let messages = leeward::workflow::errors::causes(error);
-    let hint = hint_of(error).and_then(|hint| commands::typed_hint(&cli.verb, hint)).map(|hint| hint.to_string());
+    let messages = leeward::workflow::errors::error_messages(error);
+    let hint = hint_of(error).and_then(|hint| commands::adapt_hint(&cli.command, hint)).map(|hint| hint.to_string());
     if also_as_json {
-        drop(console.print(&report::failure(kind_of(error), &messages[0], &messages[1..], hint.as_deref())));
+        drop(console.print(&report::failure_json(kind_of(error), &messages[0], &messages[1..], hint.as_deref())));
     }
 
     let messages: Vec<String> = messages.iter().map(|message| report::escaped(message)).collect();
@@ -89,9 +89,9 @@ fn report_parse_error(error: &clap::Error) -> ExitCode {
         let first_paragraph = text.split("\n\n").next().unwrap_or_default().trim();
         let message = first_paragraph.strip_prefix("error: ").unwrap_or("the command is missing");
         let hint = Some("leeward --help");
-        drop(Console::new(Color::Never).print(&report::failure(Kind::Usage, message, &[], hint)));
+        drop(Console::new(Color::Never).print(&report::failure_json(FailureKind::Usage, message, &[], hint)));
     }
-    ExitCode::from(Kind::Usage.exit_code())
+    ExitCode::from(FailureKind::Usage.exit_code())
 }
 
 /// Returns whether a command line that failed to parse, or else the environment, selects JSON output.
@@ -110,7 +110,7 @@ fn is_json_requested() -> bool {
 }
 
 /// Runs the command. If it needs a decision and a user is at the terminal, asks for it and runs the command again.
-fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result<commands::Answer> {
+fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result<commands::CommandOutput> {
     loop {
         let result = commands::run(cli, now, &progress::show);
         let undecided = result.as_ref().err().and_then(|error| error.downcast_ref::<Undecided>());
@@ -124,7 +124,7 @@ fn run(cli: &mut Cli, console: &Console, now: jiff::Timestamp) -> anyhow::Result
             .iter()
             .map(|answer| [report::escaped(&answer.value), report::escaped(&answer.description)])
             .collect();
-        let Some(args) = cli.recovery() else { return result };
+        let Some(args) = cli.recovery_args_mut() else { return result };
         let Some(index) = console.pick(question.option.prompt(), &options) else { return result };
         args.set_option(question.option, question.answers[index].value.clone());
     }

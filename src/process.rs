@@ -18,34 +18,27 @@ const MAX_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How a program ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ExitReason
-pub(crate) enum End {
+pub(crate) enum ExitReason {
     Success,
     /// The exit code was not zero.
     Failure,
     /// A signal from another process killed it.
     Signal,
     /// leeward killed it at the timeout.
-    // RENAME: TimedOut
-    TimeOver,
+    TimedOut,
     /// It wrote more to stdout than the limit allows.
-    // RENAME: OutputTooLarge
-    TooMuch,
+    OutputTooLarge,
 }
 
 #[derive(Debug)]
-// RENAME: ProcessOutput
-pub(crate) struct Ended {
-    // RENAME: exit
-    pub(crate) end: End,
-    // RENAME: stdout
-    pub(crate) output: String,
-    // RENAME: stderr
-    pub(crate) errors: String,
+pub(crate) struct ProcessOutput {
+    pub(crate) exit: ExitReason,
+    pub(crate) stdout: String,
+    pub(crate) stderr: String,
 }
 
 /// Runs `command` and returns at most `max_output_bytes` of each output stream.
-pub(crate) fn run(mut command: Command, timeout: Duration, max_output_bytes: u64) -> anyhow::Result<Ended> {
+pub(crate) fn run(mut command: Command, timeout: Duration, max_output_bytes: u64) -> anyhow::Result<ProcessOutput> {
     let mut stdout = temporary_file()?;
     let mut stderr = temporary_file()?;
 
@@ -60,15 +53,15 @@ pub(crate) fn run(mut command: Command, timeout: Duration, max_output_bytes: u64
         kill_group(&mut child);
     }
     let end = match status {
-        _ if exceeds_limit() => End::TooMuch,
-        None => End::TimeOver,
-        Some(status) if status.success() => End::Success,
-        Some(status) => status.code().map_or(End::Signal, |_| End::Failure),
+        _ if exceeds_limit() => ExitReason::OutputTooLarge,
+        None => ExitReason::TimedOut,
+        Some(status) if status.success() => ExitReason::Success,
+        Some(status) => status.code().map_or(ExitReason::Signal, |_| ExitReason::Failure),
     };
-    Ok(Ended {
-        end,
-        output: read_from_start(&mut stdout, max_output_bytes)?,
-        errors: read_from_start(&mut stderr, max_output_bytes)?,
+    Ok(ProcessOutput {
+        exit: end,
+        stdout: read_from_start(&mut stdout, max_output_bytes)?,
+        stderr: read_from_start(&mut stderr, max_output_bytes)?,
     })
 }
 
@@ -124,18 +117,24 @@ mod tests {
     #[test]
     fn reports_the_exit_reason_and_both_streams() {
         let result = run(sh("echo out; echo err >&2; exit 3"), Duration::from_secs(20), 1 << 10).unwrap();
-        assert_eq!((result.end, result.output.as_str(), result.errors.as_str()), (End::Failure, "out\n", "err\n"));
-        assert_eq!(run(sh("true"), Duration::from_secs(20), 1 << 10).unwrap().end, End::Success);
-        assert_eq!(run(sh("exec cat /dev/zero"), Duration::from_secs(20), 1 << 10).unwrap().end, End::TooMuch);
-        assert_eq!(run(sh("kill $$"), Duration::from_secs(20), 1 << 10).unwrap().end, End::Signal);
+        assert_eq!(
+            (result.exit, result.stdout.as_str(), result.stderr.as_str()),
+            (ExitReason::Failure, "out\n", "err\n")
+        );
+        assert_eq!(run(sh("true"), Duration::from_secs(20), 1 << 10).unwrap().exit, ExitReason::Success);
+        assert_eq!(
+            run(sh("exec cat /dev/zero"), Duration::from_secs(20), 1 << 10).unwrap().exit,
+            ExitReason::OutputTooLarge
+        );
+        assert_eq!(run(sh("kill $$"), Duration::from_secs(20), 1 << 10).unwrap().exit, ExitReason::Signal);
         assert!(run(Command::new("/nonexistent/git"), GRACE_PERIOD, 1 << 10).is_err());
     }
 
     #[test]
     fn a_timeout_kills_the_whole_process_group() {
         let result = run(sh("sh -c 'echo $$; exec sleep 600' & wait"), Duration::from_millis(300), 1 << 10).unwrap();
-        assert_eq!(result.end, End::TimeOver);
-        let pid: i32 = result.output.trim().parse().unwrap();
+        assert_eq!(result.exit, ExitReason::TimedOut);
+        let pid: i32 = result.stdout.trim().parse().unwrap();
         let deadline = Instant::now() + Duration::from_secs(5);
         while rustix::process::test_kill_process(rustix::process::Pid::from_raw(pid).unwrap()).is_ok() {
             let state = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
@@ -151,7 +150,7 @@ mod tests {
     fn does_not_wait_for_a_child_that_keeps_the_streams_open() {
         let start = Instant::now();
         let result = run(sh("sleep 20 & echo done"), Duration::from_secs(20), 1 << 10).unwrap();
-        assert_eq!((result.end, result.output.as_str()), (End::Success, "done\n"));
+        assert_eq!((result.exit, result.stdout.as_str()), (ExitReason::Success, "done\n"));
         assert!(start.elapsed() < Duration::from_secs(10));
     }
 }

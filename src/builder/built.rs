@@ -27,20 +27,18 @@ pub struct BuiltObject {
 }
 
 #[derive(Debug, Clone, Default, PartialEq)]
-// RENAME: BuildOutput
-pub struct Built {
+pub struct BuildOutput {
     /// The objects in the order they were printed.
     pub objects: Vec<BuiltObject>,
     /// The complete YAML stream.
     pub text: String,
 }
 
-impl Built {
+impl BuildOutput {
     /// Makes the changes that Flux makes after a build: sets `spec.targetNamespace` and substitutes variables.
     /// The `text` fields are not updated.
     #[must_use]
-    // RENAME: with_flux_changes
-    pub fn applied(mut self, root: &Root) -> Self {
+    pub fn with_flux_changes(mut self, root: &Root) -> Self {
         let Some(owner) = root.owners().find(|owner| owner.controller == Controller::Flux) else { return self };
         for BuiltObject { object, text } in &mut self.objects {
             let namespace = owner.namespace.as_ref().filter(|_| object.id.namespace.is_some());
@@ -53,7 +51,7 @@ impl Built {
                 value["metadata"]["namespace"] = namespace.as_str().into();
             }
             if let Some(variables) = variables {
-                variables.fill(&mut value);
+                variables.apply(&mut value);
             }
             *object = Object::new(value);
         }

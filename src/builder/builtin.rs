@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::built::{BuildTask, Built, BuiltObject};
+use super::built::{BuildOutput, BuildTask, BuiltObject};
 use super::output;
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::kustomize::{self, BuildError, Cache, Limits, Options, Version};
 use crate::model::object::Object;
 use crate::suggestion::Hint;
@@ -23,14 +23,14 @@ pub(super) fn build(
 }
 
 /// Pairs each object with its YAML document.
-pub(super) fn convert_output(built: kustomize::Built) -> anyhow::Result<Built> {
+pub(super) fn convert_output(built: kustomize::Built) -> anyhow::Result<BuildOutput> {
     let texts = output::split_documents(&built.text);
     if texts.len() != built.objects.len() {
         return output::parse(built.text);
     }
     let objects = built.objects.iter().zip(texts);
     let objects = objects.map(|(object, text)| BuiltObject { object: Object::new(object.to_json()), text });
-    Ok(Built { objects: objects.collect(), text: built.text })
+    Ok(BuildOutput { objects: objects.collect(), text: built.text })
 }
 
 /// Returns whether the build failed because the kustomization uses a Helm chart.
@@ -51,6 +51,6 @@ pub(super) fn to_failure(error: &BuildError) -> Failure {
             refused(format!("unsupported: {error}")).hint(hint)
         }
         BuildError::Invalid { .. } | BuildError::Limit { .. } => refused(error.to_string()),
-        BuildError::Read(read) => outside(read.to_string()),
+        BuildError::Read(read) => external(read.to_string()),
     }
 }

@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::Extent;
-use super::built::{Built, BuiltObject};
-use crate::model::object::below;
+use super::built::{BuildOutput, BuiltObject};
+use crate::model::object::child_pointer;
 
 /// Marks an object that kustomize uses during the build but leaves out of the output.
 const LOCAL_CONFIG_ANNOTATION: &str = "/metadata/annotations/config.kubernetes.io~1local-config";
 
 /// Describes the first difference between the two builds.
-pub(super) fn find_difference(builtin: &Built, program: &Built, extent: Extent) -> Option<String> {
+pub(super) fn find_difference(builtin: &BuildOutput, program: &BuildOutput, extent: Extent) -> Option<String> {
     if builtin.text == program.text {
         return None;
     }
@@ -44,17 +44,17 @@ pub(super) fn find_difference(builtin: &Built, program: &Built, extent: Extent) 
     (extent == Extent::Whole).then(|| "the text between objects".to_owned())
 }
 
-fn comparable_objects(built: &Built, extent: Extent) -> Vec<&BuiltObject> {
+fn comparable_objects(built: &BuildOutput, extent: Extent) -> Vec<&BuiltObject> {
     let mut documents: Vec<&BuiltObject> = built.objects.iter().collect();
     if extent != Extent::Whole {
-        documents.retain(|built| built.object.text(LOCAL_CONFIG_ANNOTATION).is_none_or(|value| value == "false"));
+        documents.retain(|built| built.object.string_at(LOCAL_CONFIG_ANNOTATION).is_none_or(|value| value == "false"));
         documents.sort_by_cached_key(|built| (built.object.id.to_string(), built.text.as_str()));
     }
     documents
 }
 
 /// Returns the names that the program may have written into references during a partial build.
-fn updated_reference_names(program: &Built, extent: Extent) -> BTreeSet<&str> {
+fn updated_reference_names(program: &BuildOutput, extent: Extent) -> BTreeSet<&str> {
     let names = program.objects.iter().map(|built| built.object.id.name.as_str());
     if extent == Extent::Whole { BTreeSet::new() } else { names.collect() }
 }
@@ -64,7 +64,7 @@ fn first_different_path(left: &Value, right: &Value, path: String, names: &BTree
     match (left, right) {
         (Value::Object(left), Value::Object(right)) => left.keys().chain(right.keys()).find_map(|key| {
             let [left, right] = [left, right].map(|fields| fields.get(key).unwrap_or(&Value::Null));
-            first_different_path(left, right, below(&path, key), names)
+            first_different_path(left, right, child_pointer(&path, key), names)
         }),
         (Value::Array(left), Value::Array(right)) if left.len() == right.len() => (0..left.len())
             .find_map(|index| first_different_path(&left[index], &right[index], format!("{path}/{index}"), names)),

@@ -11,8 +11,8 @@ use serde_json::Value;
 use tempfile::TempDir;
 
 use crate::discovery::kustomization::{self, Kustomization};
-use crate::discovery::{closure, read, resolve};
-use crate::failure::{outside, refused};
+use crate::discovery::{list_build_inputs, read_build_input, resolve};
+use crate::failure::{external, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::path::RepoPath;
@@ -30,13 +30,13 @@ pub(super) struct ExportedRoot {
 
 impl ExportedRoot {
     pub(super) fn create(files: &dyn Files, root: &RepoPath) -> anyhow::Result<Self> {
-        let inputs = closure(files, root)?;
+        let inputs = list_build_inputs(files, root)?;
         let root = resolve(files, root)?.map_or_else(|| root.clone(), |resolved| resolved.real);
-        let Some(file) = kustomization::in_folder(files, &root)? else {
+        let Some(file) = kustomization::find_in_folder(files, &root)? else {
             return Err(refused(format!("folder `{root}` has no kustomization")).into());
         };
         let real_file = resolve(files, &file)?.map_or_else(|| file.clone(), |resolved| resolved.real);
-        let kustomization = Kustomization::parse(&file, &read(files, &real_file)?)?;
+        let kustomization = Kustomization::parse(&file, &read_build_input(files, &real_file)?)?;
 
         let folder = with_write_context(tempfile::tempdir())?;
         let canonical_path = with_write_context(folder.path().canonicalize())?;
@@ -91,7 +91,7 @@ impl ExportedRoot {
         if let Some(Entry::Link { target }) = files.entry(path.as_str())? {
             return with_write_context(symlink(&target, &destination));
         }
-        let bytes = read(files, path)?;
+        let bytes = read_build_input(files, path)?;
         // kubectl 1.32 expands nested YAML aliases until it runs out of time or memory.
         if let Ok(text) = encoding::text(&bytes) {
             yaml::check_aliases(&text)?;
@@ -101,5 +101,5 @@ impl ExportedRoot {
 }
 
 fn with_write_context<T>(result: std::io::Result<T>) -> anyhow::Result<T> {
-    result.map_err(|error| outside(error.to_string())).context("failed to write a temporary copy of the root")
+    result.map_err(|error| external(error.to_string())).context("failed to write a temporary copy of the root")
 }

@@ -10,8 +10,7 @@ use crate::kustomize::files::{Entry, Files, ReadError};
 
 /// The whole file system. Paths are relative to `/`, so that a kustomization can refer to folders outside of its own.
 #[derive(Debug, Clone, Copy, Default)]
-// RENAME: LocalFiles
-pub struct Folder;
+pub struct LocalFiles;
 
 fn read_error(path: &str, error: &io::Error) -> ReadError {
     let reason = if error.kind() == ErrorKind::Other { error.to_string() } else { error.kind().to_string() };
@@ -58,7 +57,7 @@ fn require_regular_file(metadata: &fs::Metadata) -> io::Result<()> {
     if metadata.is_file() { Ok(()) } else { Err(io::Error::other("not a regular file")) }
 }
 
-impl Files for Folder {
+impl Files for LocalFiles {
     fn entry(&self, path: &str) -> Result<Option<Entry>, ReadError> {
         match read_entry(&absolute(path)) {
             Ok(entry) => Ok(Some(entry)),
@@ -92,20 +91,20 @@ mod tests {
 
     use super::*;
     use crate::builder::export::ExportedRoot;
-    use crate::builder::{Builder, Choice, Extent};
+    use crate::builder::{Builder, BuilderChoice, Extent};
     use crate::kustomize::restrict::Restrictor;
     use crate::model::path::RepoPath;
 
     /// Returns the error from building `folder`, or from exporting it for the program. Panics if that hangs.
-    fn build_error(folder: &Path, choice: Choice) -> String {
+    fn build_error(folder: &Path, choice: BuilderChoice) -> String {
         let root = RepoPath::parse(folder.to_str().expect("UTF-8").trim_start_matches('/')).expect("a path");
         let (sender, receiver) = mpsc::channel();
         thread::spawn(move || {
             let error = match choice {
-                Choice::Builtin => {
-                    Builder::new(choice, None).build(&Folder, &root, Restrictor::None, Extent::Whole).err()
+                BuilderChoice::Builtin => {
+                    Builder::new(choice, None).build(&LocalFiles, &root, Restrictor::None, Extent::Whole).err()
                 }
-                _ => ExportedRoot::create(&Folder, &root).err(),
+                _ => ExportedRoot::create(&LocalFiles, &root).err(),
             };
             sender.send(format!("{:#}", error.expect("it is refused"))).expect("the test waits");
         });
@@ -126,18 +125,18 @@ mod tests {
         ] {
             for text in [format!("resources: [{entry}]"), format!("resources: []\npatches: [{{path: {entry}}}]")] {
                 fs::write(folder.join("kustomization.yaml"), &text).unwrap();
-                for choice in [Choice::Builtin, Choice::Binary] {
+                for choice in [BuilderChoice::Builtin, BuilderChoice::Binary] {
                     let message = build_error(&folder, choice);
                     assert!(message.contains(expected), "{text}, {choice:?}: {message}");
                 }
             }
             fs::remove_file(folder.join("kustomization.yaml")).unwrap();
             fs::rename(folder.join(entry), folder.join("kustomization.yaml")).unwrap();
-            for choice in [Choice::Builtin, Choice::Binary] {
+            for choice in [BuilderChoice::Builtin, BuilderChoice::Binary] {
                 let message = build_error(&folder, choice);
                 assert!(message.contains(expected), "{entry} as the kustomization, {choice:?}: {message}");
             }
-            let read = Folder.read(folder.join("kustomization.yaml").to_str().unwrap());
+            let read = LocalFiles.read(folder.join("kustomization.yaml").to_str().unwrap());
             assert!(read.is_err(), "{entry}");
             fs::remove_file(folder.join("kustomization.yaml")).unwrap();
         }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use crate::failure::{Failure, Kind, kind_of, outside, refused};
+use crate::failure::{Failure, FailureKind, external, kind_of, refused};
 use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
 use crate::kustomize::{BuildError, Cache, Version};
@@ -31,8 +31,8 @@ mod program;
 mod sandbox;
 
 pub use crate::kustomize::Extent;
-pub use built::{Built, BuiltObject};
-pub use folder::Folder;
+pub use built::{BuildOutput, BuiltObject};
+pub use folder::LocalFiles;
 
 use built::BuildTask;
 use program::KustomizeProgram;
@@ -43,8 +43,7 @@ const INSTALL_HINT: &str = "install `kustomize` or `kubectl`";
 /// Selects the kustomize implementation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, clap::ValueEnum, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
-// RENAME: BuilderChoice
-pub enum Choice {
+pub enum BuilderChoice {
     /// The built-in builder, or `kustomize` or `kubectl` if it lacks a feature.
     #[default]
     Auto,
@@ -58,7 +57,7 @@ pub enum Choice {
 
 /// Builds roots (folders with a kustomization), and caches parsed files between builds.
 pub struct Builder {
-    choice: Choice,
+    choice: BuilderChoice,
     /// The value of `PATH` in which to look for the program.
     search_path: Option<OsString>,
     /// The time limit for one run of the program.
@@ -78,7 +77,7 @@ pub struct Builder {
 
 impl Builder {
     /// `search_path` has the format of `PATH`. It is searched when the program is first needed.
-    pub fn new(choice: Choice, search_path: Option<&OsStr>) -> Self {
+    pub fn new(choice: BuilderChoice, search_path: Option<&OsStr>) -> Self {
         Self {
             choice,
             search_path: search_path.map(OsStr::to_owned),
@@ -94,24 +93,21 @@ impl Builder {
 
     /// Sets the time limit for each run of the program.
     #[must_use]
-    // RENAME: with_timeout
-    pub fn with_deadline(mut self, timeout: Duration) -> Self {
+    pub fn with_timeout(mut self, timeout: Duration) -> Self {
         self.timeout = timeout;
         self
     }
 
     /// Declares that the root is `folder` on the file system, so that hints can refer to it.
     #[must_use]
-    // RENAME: with_local_folder
-    pub fn with_checkout(mut self, folder: String) -> Self {
+    pub fn with_local_folder(mut self, folder: String) -> Self {
         self.local_folder = Some(folder);
         self
     }
 
     /// Returns a builder for another thread, with the same settings and cache.
     #[must_use]
-    // RENAME: fork
-    pub fn twin(&self) -> Self {
+    pub fn fork(&self) -> Self {
         Self {
             timeout: self.timeout,
             local_folder: self.local_folder.clone(),
@@ -121,8 +117,7 @@ impl Builder {
     }
 
     /// Adds the records of a builder from [`Self::fork`] to this one.
-    // RENAME: merge_fork
-    pub fn take_in(&self, fork: Self) {
+    pub fn merge_fork(&self, fork: Self) {
         self.used_builders.borrow_mut().extend(fork.used_builders.into_inner());
         self.differences.borrow_mut().extend(fork.differences.into_inner());
         if let Some(version) = fork.version.into_inner() {
@@ -143,9 +138,9 @@ impl Builder {
     /// Returns notes for the user if the program replaced the built-in builder, if its version is unknown, or if the
     /// output depends on the kustomize version.
     pub fn notes(&self) -> Vec<String> {
-        let has_unknown_version = self.foreign().is_some();
+        let has_unknown_version = self.unknown_program().is_some();
         let needs_note =
-            |name: &&String| *name != builtin::NAME && (self.choice != Choice::Verify || has_unknown_version);
+            |name: &&String| *name != builtin::NAME && (self.choice != BuilderChoice::Verify || has_unknown_version);
         let mut notes: Vec<_> =
             self.used_builders.borrow().iter().filter(needs_note).map(|name| format!("built by {name}")).collect();
         let differences: Vec<&str> = self.differences.borrow().iter().copied().collect();
@@ -160,8 +155,7 @@ impl Builder {
     }
 
     /// Describes the program, if it was used and leeward does not know how its version behaves.
-    // RENAME: unknown_program
-    pub fn foreign(&self) -> Option<String> {
+    pub fn unknown_program(&self) -> Option<String> {
         let has_built = self.used_builders.borrow().iter().any(|name| name != builtin::NAME);
         self.program
             .get()?
@@ -180,19 +174,19 @@ impl Builder {
         root: &RepoPath,
         restrictor: Restrictor,
         extent: Extent,
-    ) -> anyhow::Result<Built> {
+    ) -> anyhow::Result<BuildOutput> {
         let _span = tracing::info_span!("build", %root);
         let task = BuildTask { files, root, restrictor, is_local: self.local_folder.is_some(), extent };
         let built = match self.choice {
-            Choice::Auto => self.build_with_fallback(&task),
-            Choice::Builtin => self.build_builtin(&task)?.map_err(|error| builtin::to_failure(&error).into()),
-            Choice::Binary => self.build_with_program(&task, "")?.map_err(Into::into),
-            Choice::Verify => self.build_and_compare(&task),
+            BuilderChoice::Auto => self.build_with_fallback(&task),
+            BuilderChoice::Builtin => self.build_builtin(&task)?.map_err(|error| builtin::to_failure(&error).into()),
+            BuilderChoice::Binary => self.build_with_program(&task, "")?.map_err(Into::into),
+            BuilderChoice::Verify => self.build_and_compare(&task),
         };
         built.with_context(|| format!("failed to build `{root}`"))
     }
 
-    fn build_with_fallback(&self, task: &BuildTask) -> anyhow::Result<Built> {
+    fn build_with_fallback(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         match self.build_builtin(task)? {
             Ok(built) => Ok(built),
             Err(error @ BuildError::Unsupported { .. }) => {
@@ -204,26 +198,28 @@ impl Builder {
                 if self.program().is_none() {
                     return Err(reason.hint(INSTALL_HINT).into());
                 }
-                self.build_with_program(task, &format!(", since {}", reason.fact))?.map_err(Into::into)
+                self.build_with_program(task, &format!(", since {}", reason.message))?.map_err(Into::into)
             }
             // A newer kustomize may know the field that is unknown here.
             Err(error @ BuildError::Invalid { .. }) if self.program().is_some_and(KustomizeProgram::is_newer) => {
                 let reason = builtin::to_failure(&error);
-                self.build_with_program(task, &format!(", since {}", reason.fact))?.map_err(|_| reason.into())
+                self.build_with_program(task, &format!(", since {}", reason.message))?.map_err(|_| reason.into())
             }
             Err(error) => Err(builtin::to_failure(&error).into()),
         }
     }
 
-    fn build_and_compare(&self, task: &BuildTask) -> anyhow::Result<Built> {
+    fn build_and_compare(&self, task: &BuildTask) -> anyhow::Result<BuildOutput> {
         let builtin_result = self.build_builtin(task)?.map_err(|error| (builtin::to_failure(&error), error));
         if let Err((mut refusal, BuildError::Unsupported { .. })) = builtin_result {
-            refusal.fact += ", so there is nothing to compare";
+            refusal.message += ", so there is nothing to compare";
             return Err(refusal.into());
         }
         let program_result = match (self.build_with_program(task, ""), &builtin_result) {
             // The files are too broken to be exported for the program, so both builders agree.
-            (Err(error), Err((refusal, _))) if kind_of(&error) == Kind::Refused => return Err(refusal.clone().into()),
+            (Err(error), Err((refusal, _))) if kind_of(&error) == FailureKind::Refused => {
+                return Err(refusal.clone().into());
+            }
             (program_result, _) => program_result?,
         };
         let difference = match (builtin_result, program_result) {
@@ -234,15 +230,15 @@ impl Builder {
                 }
             }
             (Err((refusal, _)), Err(_)) => return Err(refusal.into()),
-            (Err((refusal, _)), Ok(_)) => format!("only the built-in builder fails, {}", refusal.fact),
-            (Ok(_), Err(refusal)) => format!("only the program fails, {}", refusal.fact),
+            (Err((refusal, _)), Ok(_)) => format!("only the built-in builder fails, {}", refusal.message),
+            (Ok(_), Err(refusal)) => format!("only the program fails, {}", refusal.message),
         };
         Err(refused(format!("the two builders differ: {difference}")).hint(Hint::flag("--builder", "binary")).into())
     }
 
     /// The inner error is the built-in builder's own. If the output depends on the kustomize version, the root is built
     /// again as the right version.
-    fn build_builtin(&self, task: &BuildTask) -> anyhow::Result<Result<Built, BuildError>> {
+    fn build_builtin(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, BuildError>> {
         let (mut built, differences) = builtin::build(task, &self.cache, Version::default());
         if !differences.is_empty() {
             let version = self.version_to_emulate(task)?;
@@ -264,17 +260,17 @@ impl Builder {
         if let Some(version) = self.version.get() {
             return Ok(*version);
         }
-        let program = self.program().filter(|_| self.choice == Choice::Verify);
+        let program = self.program().filter(|_| self.choice == BuilderChoice::Verify);
         let version = match program.and_then(KustomizeProgram::known_version) {
             Some(version) => version,
-            None => controller_version::detect(task).map_err(|error| outside(error.to_string()))?.unwrap_or_default(),
+            None => controller_version::detect(task).map_err(|error| external(error.to_string()))?.unwrap_or_default(),
         };
         Ok(*self.version.get_or_init(|| version))
     }
 
     /// The inner error means that the program rejected the kustomization. `reason` is appended to its description.
-    fn build_with_program(&self, task: &BuildTask, reason: &str) -> anyhow::Result<Result<Built, Failure>> {
-        let missing = || outside("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL_HINT);
+    fn build_with_program(&self, task: &BuildTask, reason: &str) -> anyhow::Result<Result<BuildOutput, Failure>> {
+        let missing = || external("no `kustomize` and no `kubectl` program in `PATH`").hint(INSTALL_HINT);
         let program = self.program().ok_or_else(missing)?;
         let built = program.build(task)?;
         if built.is_ok() {

@@ -2,21 +2,21 @@
 
 use anyhow::Context as _;
 
-use super::built::{Built, BuiltObject};
+use super::built::{BuildOutput, BuiltObject};
 use crate::model::object::Object;
 use crate::model::yaml;
 
 /// Every document is a mapping, so an unindented `---` is never part of one.
 const DOCUMENT_SEPARATOR: &str = "\n---\n";
 
-pub(super) fn parse(text: String) -> anyhow::Result<Built> {
+pub(super) fn parse(text: String) -> anyhow::Result<BuildOutput> {
     let mut objects = Vec::new();
     for document in split_documents(&text) {
-        for value in yaml::documents(&document).context("failed to read what the build printed")? {
+        for value in yaml::parse_documents(&document).context("failed to read what the build printed")? {
             objects.push(BuiltObject { object: Object::new(value), text: document.clone() });
         }
     }
-    Ok(Built { objects, text })
+    Ok(BuildOutput { objects, text })
 }
 
 pub(super) fn split_documents(text: &str) -> Vec<String> {

@@ -14,13 +14,13 @@ use std::time::Duration;
 use anyhow::Context as _;
 use regex::Regex;
 
-use super::built::{BuildTask, Built};
+use super::built::{BuildOutput, BuildTask};
 use super::export::ExportedRoot;
 use super::{Extent, error_message, extent, output, sandbox};
 use crate::failure::{Failure, refused};
 use crate::kustomize::Version;
 use crate::kustomize::restrict::Restrictor;
-use crate::process::End;
+use crate::process::ExitReason;
 use crate::suggestion::SuggestedCommand;
 
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -59,7 +59,7 @@ impl KustomizeProgram {
     }
 
     /// The outer error means that the program could not run, and the inner one that it rejected the kustomization.
-    pub(super) fn build(&self, task: &BuildTask) -> anyhow::Result<Result<Built, Failure>> {
+    pub(super) fn build(&self, task: &BuildTask) -> anyhow::Result<Result<BuildOutput, Failure>> {
         let export = ExportedRoot::create(task.files, task.root)?;
         if task.extent != Extent::Whole {
             export.rewrite(|kustomization| extent::remove_later_fields(kustomization, task.extent))?;
@@ -73,10 +73,10 @@ impl KustomizeProgram {
         command.arg("--load-restrictor").arg(restrictor).current_dir(export.top());
         let result = sandbox::run(command, export.home(), self.timeout)
             .with_context(|| format!("failed to run `{}`", self.build_command()))?;
-        if result.end != End::Success {
-            return Ok(Err(refused(error_message::extract(&export.strip_temporary_paths(result.errors.trim())))));
+        if result.exit != ExitReason::Success {
+            return Ok(Err(refused(error_message::extract(&export.strip_temporary_paths(result.stderr.trim())))));
         }
-        output::parse(result.output).map(Ok)
+        output::parse(result.stdout).map(Ok)
     }
 
     /// Returns the name and version for reports, such as `kubectl kustomize v5.5.0`.
@@ -108,9 +108,10 @@ impl KustomizeProgram {
             let mut command = Command::new(&self.path);
             command.arg("version").args(self.is_kubectl.then_some("--client"));
             let home = tempfile::tempdir().ok()?;
-            let result =
-                sandbox::run(command, home.path(), VERSION_TIMEOUT).ok().filter(|result| result.end == End::Success)?;
-            parse_version(&result.output)
+            let result = sandbox::run(command, home.path(), VERSION_TIMEOUT)
+                .ok()
+                .filter(|result| result.exit == ExitReason::Success)?;
+            parse_version(&result.stdout)
         };
         self.version.get_or_init(query_version).as_deref()
     }

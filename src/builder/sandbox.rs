@@ -5,8 +5,8 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-use crate::failure::outside;
-use crate::process::{self, End, Ended};
+use crate::failure::external;
+use crate::process::{self, ExitReason, ProcessOutput};
 use crate::suggestion::Hint;
 
 const MAX_OUTPUT_BYTES: u64 = 256 << 20;
@@ -15,14 +15,14 @@ const MAX_OUTPUT_BYTES: u64 = 256 << 20;
 ///
 /// # Errors
 /// Fails if the program cannot start, is killed by a signal, or exceeds a limit.
-pub(super) fn run(mut command: Command, home: &Path, timeout: Duration) -> anyhow::Result<Ended> {
+pub(super) fn run(mut command: Command, home: &Path, timeout: Duration) -> anyhow::Result<ProcessOutput> {
     isolate(&mut command, home);
     let result = process::run(command, timeout, MAX_OUTPUT_BYTES)?;
-    let failure = match result.end {
-        End::Success | End::Failure => return Ok(result),
-        End::Signal => outside("was stopped by a signal"),
-        End::TooMuch => outside(format!("printed more than {} MiB", MAX_OUTPUT_BYTES >> 20)),
-        End::TimeOver => outside(format!("did not finish within {} s", timeout.as_secs_f32()))
+    let failure = match result.exit {
+        ExitReason::Success | ExitReason::Failure => return Ok(result),
+        ExitReason::Signal => external("was stopped by a signal"),
+        ExitReason::OutputTooLarge => external(format!("printed more than {} MiB", MAX_OUTPUT_BYTES >> 20)),
+        ExitReason::TimedOut => external(format!("did not finish within {} s", timeout.as_secs_f32()))
             .hint(Hint::flag("--timeout", 2 * timeout.as_secs().max(1))),
     };
     Err(failure.into())

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 use serde::Serialize;
 
-use crate::builder::Choice;
+use crate::builder::BuilderChoice;
 use crate::kustomize::restrict::Restrictor;
 use crate::workflow::BuildOptions;
 
@@ -37,8 +37,8 @@ pub struct BuildArgs {
 #[derive(Debug, Clone, Args, Serialize)]
 pub struct BuilderArgs {
     /// Kustomize implementation to use
-    #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = Choice::Auto)]
-    pub builder: Choice,
+    #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = BuilderChoice::Auto)]
+    pub builder: BuilderChoice,
 
     /// Timeout in seconds for each external call (kustomize, Kubernetes API, forge)
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]

@@ -162,7 +162,7 @@ mod tests {
         for (line, _) in SHORT_HELP.iter().flat_map(|help| help.examples) {
             let leeward = &line[line.find("leeward").expect("an example names the program")..];
             let words: Vec<&str> = leeward.split([' ', ')']).take_while(|word| !["", "|"].contains(word)).collect();
-            let parsed = Cli::without_variables(&words);
+            let parsed = Cli::parse_without_variables(&words);
             assert!(parsed.is_ok(), "{line}: {}", parsed.err().map(|error| error.to_string()).unwrap_or_default());
         }
     }

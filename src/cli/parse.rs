@@ -9,7 +9,7 @@ use clap::{Arg, ArgMatches, Command, CommandFactory as _, FromArgMatches as _};
 use super::flag_rules::{
     find_on_command_line, find_variable_to_ignore, is_on_command_line, is_set, long_name, missing_flag_error,
 };
-use super::{Cli, ClusterArgs, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs, Verb};
+use super::{Cli, CliCommand, ClusterArgs, DiagnoseArgs, PlanArgs, ProposeArgs, RecoveryArgs};
 use crate::model::incident::Stage;
 
 /// The flags that select a Kubernetes API server.
@@ -20,8 +20,7 @@ impl Cli {
     ///
     /// # Errors
     /// Returns a usage error. clap also returns the help and the version as errors.
-    // RENAME: parse_args
-    pub fn read(args: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
+    pub fn parse_args(args: impl IntoIterator<Item = impl Into<OsString>>) -> Result<Self, clap::Error> {
         Self::parse_with(Self::command(), &attach_cluster_names(args.into_iter().map(Into::into)))
     }
 
@@ -32,27 +31,25 @@ impl Cli {
         }
 
         // The overview reads the same variables as `status`.
-        let mut cli = Self::read(args.into_iter().map(Into::into).chain([OsString::from("status")])).ok()?;
-        if let Verb::Status(args) = cli.verb {
-            cli.verb = Verb::Overview(args);
+        let mut cli = Self::parse_args(args.into_iter().map(Into::into).chain([OsString::from("status")])).ok()?;
+        if let CliCommand::Status(args) = cli.command {
+            cli.command = CliCommand::Overview(args);
         }
         Some(cli)
     }
 
     /// Parses `args` and ignores the environment.
-    // RENAME: parse_without_variables
-    pub(crate) fn without_variables(args: &[&str]) -> Result<Self, clap::Error> {
+    pub(crate) fn parse_without_variables(args: &[&str]) -> Result<Self, clap::Error> {
         let program =
             Self::command().mut_args(ignore_variable).mut_subcommands(|command| command.mut_args(ignore_variable));
         Self::parse_with(program, &args.iter().map(OsString::from).collect::<Vec<_>>())
     }
 
     /// Returns the flags of `plan` or `propose`, so that the answer to a prompt can be added.
-    // RENAME: recovery_args_mut
-    pub fn recovery(&mut self) -> Option<&mut RecoveryArgs> {
-        match &mut self.verb {
-            Verb::Plan(args) => Some(&mut args.recovery),
-            Verb::Propose(args) => Some(&mut args.recovery),
+    pub fn recovery_args_mut(&mut self) -> Option<&mut RecoveryArgs> {
+        match &mut self.command {
+            CliCommand::Plan(args) => Some(&mut args.recovery),
+            CliCommand::Propose(args) => Some(&mut args.recovery),
             _ => None,
         }
     }
@@ -69,7 +66,7 @@ impl Cli {
             return Self::parse_with(program, args);
         }
 
-        resolve_flags(&mut cli.verb, matches).map_err(|error| add_usage(error, &mut program, name))?;
+        resolve_flags(&mut cli.command, matches).map_err(|error| add_usage(error, &mut program, name))?;
         Ok(cli)
     }
 }
@@ -99,13 +96,15 @@ fn attach_cluster_names(args: impl Iterator<Item = OsString>) -> Vec<OsString> {
     attached
 }
 
-fn resolve_flags(command: &mut Verb, matches: &ArgMatches) -> Result<(), clap::Error> {
+fn resolve_flags(command: &mut CliCommand, matches: &ArgMatches) -> Result<(), clap::Error> {
     match command {
-        Verb::Plan(args) => resolve_plan(args, matches),
-        Verb::Propose(args) => resolve_propose(args, matches)?,
-        Verb::Backups(args) => args.flag_without_context = find_flag_without_context(matches, &["copy_to"]),
-        Verb::Key(args) => args.flag_without_context = find_flag_without_context(matches, &["revoke", "read_secrets"]),
-        Verb::Diagnose(args) => {
+        CliCommand::Plan(args) => resolve_plan(args, matches),
+        CliCommand::Propose(args) => resolve_propose(args, matches)?,
+        CliCommand::Backups(args) => args.flag_without_context = find_flag_without_context(matches, &["copy_to"]),
+        CliCommand::Key(args) => {
+            args.flag_without_context = find_flag_without_context(matches, &["revoke", "read_secrets"])
+        }
+        CliCommand::Diagnose(args) => {
             resolve_evidence(args, matches);
             if let Some(flag) = find_unused_probe_flag(args, matches) {
                 return Err(missing_flag_error(flag, "probe"));
@@ -119,8 +118,8 @@ fn resolve_flags(command: &mut Verb, matches: &ArgMatches) -> Result<(), clap::E
 fn resolve_plan(args: &mut PlanArgs, matches: &ArgMatches) {
     // Pipelines set `LEEWARD_CONTEXT` for other commands, and rely on `plan` working without a cluster.
     let uses_cluster = args.direct || find_on_command_line(matches, SERVER_FLAGS).is_some();
-    if uses_cluster && args.live.is_named() {
-        args.recovery.incident.look = Some(args.live.clone());
+    if uses_cluster && args.live.is_explicit() {
+        args.recovery.incident.live_cluster = Some(args.live.clone());
     }
 }
 
@@ -136,7 +135,7 @@ fn resolve_propose(args: &mut ProposeArgs, matches: &ArgMatches) -> Result<(), c
 
     // The cluster is searched for a successful backup on the target: in stage resume, or if the target failed before.
     let cluster = ClusterArgs { context: pull.context.clone(), kubeconfig: pull.kubeconfig.clone() };
-    incident.look = cluster.is_named().then_some(cluster);
+    incident.live_cluster = cluster.is_explicit().then_some(cluster);
     args.push.push |= pull.pr || args.push.push_to.is_some();
     Ok(())
 }

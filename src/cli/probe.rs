@@ -77,8 +77,7 @@ pub struct ProbeArgs {
 
 impl ProbeArgs {
     /// Returns how long cluster reads and probes may take together.
-    // RENAME: time_limit
-    pub fn limit(&self) -> Duration {
+    pub fn time_limit(&self) -> Duration {
         Duration::from_secs(self.timeout.unwrap_or(if self.as_target {
             TARGET_TIMEOUT_SECONDS
         } else {

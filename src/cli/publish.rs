@@ -37,7 +37,7 @@ pub struct PullArgs {
 
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::Kind>,
+    pub forge: Option<forge::ForgeKind>,
 
     /// Another label for the pull request, repeatable
     #[arg(long, env = "LEEWARD_LABEL", value_delimiter = ',')]
@@ -86,7 +86,7 @@ pub struct CommentArgs {
 
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::Kind>,
+    pub forge: Option<forge::ForgeKind>,
 
     /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]

@@ -220,8 +220,7 @@ pub struct IncidentArgs {
 
     /// The API server to read Backups from. It is filled in after parsing, from `--context` and `--kubeconfig`.
     #[arg(skip)]
-    // RENAME: live_cluster
-    pub look: Option<ClusterArgs>,
+    pub live_cluster: Option<ClusterArgs>,
 
     /// How the overlay takes effect
     #[arg(long, env = "LEEWARD_ACTIVATION", value_enum, default_value_t = Activation::Auto)]

@@ -41,6 +41,6 @@ pub fn repeat_flags(subcommand: Subcommand, args: &impl Serialize) -> Arguments 
         }
     }
 
-    flags.redact(&redact::text);
+    flags.redact(&redact::url_credentials);
     flags
 }

@@ -15,8 +15,7 @@ use crate::forge;
 #[command(mut_args = describe_context("Kubeconfig context of the cluster, to show its state and newest backups too"))]
 pub struct StatusArgs {
     #[command(flatten)]
-    // RENAME: filter
-    pub which: WhichArgs,
+    pub filter: IncidentFilterArgs,
 
     #[command(flatten)]
     pub cluster: ClusterArgs,
@@ -34,8 +33,7 @@ pub struct StatusArgs {
 /// Selects the repository and the incidents to list.
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Incidents")]
-// RENAME: IncidentFilterArgs
-pub struct WhichArgs {
+pub struct IncidentFilterArgs {
     /// The GitOps repository, or a folder in it
     #[arg(long, env = "LEEWARD_REPO", value_name = "DIR", default_value = ".")]
     pub repo: PathBuf,
@@ -67,7 +65,7 @@ pub struct StatusForgeArgs {
 
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::Kind>,
+    pub forge: Option<forge::ForgeKind>,
 
     /// Remote to use [default: that of the checked-out branch, else origin, else the only one]
     #[arg(long, env = "LEEWARD_REMOTE", value_name = "NAME")]

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::ClusterArgs;
 use super::build::LoadRestrictor;
 use super::publish::{CommentArgs, PipelineArgs};
-use crate::builder::Choice;
+use crate::builder::BuilderChoice;
 use crate::model::incident::Stage;
 
 /// Arguments of `verify`.
@@ -67,8 +67,8 @@ pub struct ProposalArgs {
     pub load_restrictor: Option<LoadRestrictor>,
 
     /// Kustomize implementation to use
-    #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = Choice::Auto)]
-    pub builder: Choice,
+    #[arg(long, env = "LEEWARD_BUILDER", value_enum, default_value_t = BuilderChoice::Auto)]
+    pub builder: BuilderChoice,
 }
 
 /// Controls access to the Kubernetes API server.

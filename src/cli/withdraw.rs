@@ -32,7 +32,7 @@ pub struct WithdrawArgs {
 
     /// Type of the forge [default: detected from the remote's address and the pipeline's variables]
     #[arg(long, env = "LEEWARD_FORGE")]
-    pub forge: Option<forge::Kind>,
+    pub forge: Option<forge::ForgeKind>,
 
     /// Timeout in seconds for each call of git and of the forge
     #[arg(long, env = "LEEWARD_TIMEOUT", value_name = "SECONDS")]

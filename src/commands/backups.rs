@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::{BackupsArgs, Format};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::backups::{self, BackupsOutcome, BackupsRequest};
@@ -12,7 +12,7 @@ use crate::workflow::backups::{self, BackupsOutcome, BackupsRequest};
 /// The time limit for all requests to the API server together.
 const KUBERNETES_TIMEOUT: Duration = Duration::from_mins(1);
 
-pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     crate::workflow::forges::require_configured_context(
         args.flag_without_context.as_deref(),
         &args.repo,
@@ -30,5 +30,5 @@ pub(super) fn run(args: &BackupsArgs, format: Format, now: Timestamp) -> anyhow:
     let BackupsOutcome { report, notes, failure } = backups::run(&request, now)?;
 
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(Answer { code, failure, notes, ..Answer::of(&report, format) })
+    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
 }

@@ -1,11 +1,11 @@
 //! `leeward build`: prints a kustomization as `kustomize build` does.
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::BuildArgs;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::build::{self, BuildRequest};
 
-pub(super) fn run(args: &BuildArgs) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &BuildArgs) -> anyhow::Result<CommandOutput> {
     let report = build::run(&BuildRequest {
         folder: &args.dir,
         repository: RepositoryOptions { path: args.repo.clone(), base: args.base.clone() },
@@ -13,5 +13,5 @@ pub(super) fn run(args: &BuildArgs) -> anyhow::Result<Answer> {
         build: args.builder.to_options(),
     })?;
 
-    Ok(Answer { notes: report.notes, ..Answer::done(report.yaml) })
+    Ok(CommandOutput { notes: report.notes, ..CommandOutput::success(report.yaml) })
 }

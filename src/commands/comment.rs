@@ -4,40 +4,35 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 
-use super::Answer;
+use super::CommandOutput;
 use super::outputs::StepOutputs;
 use crate::cli::CommentArgs;
 use crate::forge::Marker;
 use crate::git::Repository;
 use crate::workflow::comments::{CommentRequest, post_comments};
 
-// RENAME: CommentStep
-pub(super) struct Comments<'a> {
-    // RENAME: args
-    pub(super) asked: &'a CommentArgs,
-    // RENAME: timeout_seconds
-    pub(super) timeout: u64,
+pub(super) struct CommentStep<'a> {
+    pub(super) args: &'a CommentArgs,
+    pub(super) timeout_seconds: u64,
     /// See [`CommentRequest::kind`].
     pub(super) kind: &'static str,
     /// The head branch of the pull request.
     pub(super) branch: &'a str,
     /// See [`CommentRequest::closed_pull`].
-    // RENAME: closed_pull
-    pub(super) past: Option<(&'a str, Marker)>,
+    pub(super) closed_pull: Option<(&'a str, Marker)>,
 }
 
-impl Comments<'_> {
+impl CommentStep<'_> {
     /// Posts the comments if `--comment` is set. An error is added to `output`, so that the report is still printed.
-    // RENAME: post_if_requested
-    pub(super) fn keep(
+    pub(super) fn post_if_requested(
         &self,
         repository: &Repository,
         render: impl FnOnce(usize) -> Vec<String>,
-        output: &mut Answer,
+        output: &mut CommandOutput,
         step: &mut StepOutputs,
     ) {
         let mut operation = "none";
-        if self.asked.comment {
+        if self.args.comment {
             match post_comments(repository, &self.to_request(), render).context("failed to comment on the pull request")
             {
                 Ok(posted) => {
@@ -45,7 +40,7 @@ impl Comments<'_> {
                     step.values.push(("pull-request-number", posted.pull_request.to_string()));
                     output.notes.push(format!("comments of pull request {}: {operation}", posted.pull_request));
                 }
-                Err(error) => output.missed(&error),
+                Err(error) => output.add_failure(&error),
             }
         }
         step.values.push(("operation", operation.to_owned()));
@@ -53,13 +48,13 @@ impl Comments<'_> {
 
     fn to_request(&self) -> CommentRequest<'_> {
         CommentRequest {
-            remote: self.asked.remote.as_deref(),
-            forge: self.asked.forge,
-            timeout: Duration::from_secs(self.timeout),
+            remote: self.args.remote.as_deref(),
+            forge: self.args.forge,
+            timeout: Duration::from_secs(self.timeout_seconds),
             kind: self.kind,
-            pull_request: self.asked.pull_request,
+            pull_request: self.args.pull_request,
             branch: self.branch,
-            closed_pull: self.past.as_ref().map(|(base, marker)| (*base, marker)),
+            closed_pull: self.closed_pull.as_ref().map(|(base, marker)| (*base, marker)),
         }
     }
 }

@@ -8,13 +8,13 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 use jiff::Timestamp;
 
-use super::{Answer, SCREEN_END, run as run_command};
+use super::{CommandOutput, SCREEN_END, run as run_command};
 use crate::cli::{Cli, DemoArgs};
 use crate::git::Repository;
 use crate::model::incident::Stage;
-use crate::report::{Report as _, verdict_read};
+use crate::report::{Report as _, parse_verdict};
 use crate::suggestion::{Subcommand, SuggestedCommand, quoted};
-use crate::workflow::files::check_unused;
+use crate::workflow::files::check_empty_folder;
 use crate::workflow::incidents::{branch_name, incident_id_of};
 
 /// Embeds files from a folder of `overlays/` as pairs of path and content.
@@ -37,10 +37,10 @@ pub(crate) const REPOSITORY_FILES: [(&str, &str); 7] = files!["gitops":
 /// The log of the failed backup, the live objects of cluster A, and the output of `verify`.
 const RECORDINGS: [(&str, &str); 3] = files!["live": "backup.log", "prod-a.yaml", "verdict.json"];
 
-pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<CommandOutput> {
     let dir = create_folder(args)?;
     let files: BTreeMap<&str, &str> = REPOSITORY_FILES.into_iter().collect();
-    Repository::create(&dir, &files, ("leeward demo", "demo@example.org"), now)?;
+    Repository::create(&dir, &files, "leeward demo", "demo@example.org", now)?;
 
     let [(_, log), (_, live), (_, verdict)] = RECORDINGS;
     let demo = Demo { dir, now };
@@ -77,7 +77,7 @@ pub(super) fn run(args: &DemoArgs, now: Timestamp) -> anyhow::Result<Answer> {
          Everything is in that folder. `git log -p` shows each change.\n",
         demo.run_leeward("status")?
     ));
-    Ok(Answer::done(screens.join(&SCREEN_END.to_string())))
+    Ok(CommandOutput::success(screens.join(&SCREEN_END.to_string())))
 }
 
 struct Demo {
@@ -96,7 +96,7 @@ impl Demo {
 
         let mut words = vec!["leeward", command, "--repo", &dir];
         words.extend(arguments.iter().map(String::as_str));
-        let cli = Cli::without_variables(&words).context("failed to parse a command of the demo")?;
+        let cli = Cli::parse_without_variables(&words).context("failed to parse a command of the demo")?;
         let output = run_command(&cli, self.now, &|_| {})?;
         if let Some(failure) = output.failure {
             return Err(failure.into());
@@ -127,7 +127,7 @@ impl Demo {
         self.write("verdict-a.json", &recorded)?;
         self.write("verdict-b.json", &recorded.replace("prod-a", "prod-b").replace("pxc-a", "pxc-b"))?;
         let flags = "--cluster pxc-a/cluster1 --context prod-a --test-backup --verdict-out verdict-a.json";
-        Ok(format!("$ leeward verify {flags}\n{}\n", verdict_read(&recorded)?.text(false)))
+        Ok(format!("$ leeward verify {flags}\n{}\n", parse_verdict(&recorded)?.text(false)))
     }
 
     /// Returns the branch that was just proposed.
@@ -151,7 +151,7 @@ fn create_folder(args: &DemoArgs) -> anyhow::Result<PathBuf> {
             .keep());
     };
     let context = || format!("failed to use `{}` for the demo", dir.display());
-    check_unused(dir, SuggestedCommand::leeward(Subcommand::Demo)).with_context(context)?;
+    check_empty_folder(dir, SuggestedCommand::leeward(Subcommand::Demo)).with_context(context)?;
     std::fs::create_dir_all(dir).with_context(context)?;
     Ok(dir.clone())
 }

@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::{DiagnoseArgs, Format, ProbeArgs, repeat_flags};
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::diagnose::{
     self, CredentialsFile, DiagnoseOutcome, DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope,
 };
 
-pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     let mut request = to_request(args);
     if !request.has_evidence() && is_stdin_piped() {
         request.logs = vec!["-".into()];
@@ -25,7 +25,7 @@ pub(super) fn run(args: &DiagnoseArgs, format: Format, now: Timestamp) -> anyhow
     let DiagnoseOutcome { report, notes, failure } = diagnose::run(&request, now)?;
 
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(Answer { code, failure, notes, ..Answer::of(&report, format) })
+    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
 }
 
 fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
@@ -51,16 +51,16 @@ fn to_request(args: &DiagnoseArgs) -> DiagnoseRequest {
 }
 
 /// Selects an API server if a flag names one, or if `--cluster` is the only evidence and a default server exists.
-fn live_access(args: &DiagnoseArgs) -> Option<Access> {
+fn live_access(args: &DiagnoseArgs) -> Option<KubeOptions> {
     // One request that hangs must leave time for the others.
-    let deadline = args.probe.limit();
+    let deadline = args.probe.time_limit();
     let request_timeout = (deadline * 2 / 5).max(Duration::from_secs(1));
-    let access = Access { request_timeout, ..args.live.cluster.to_access(deadline) };
+    let access = KubeOptions { request_timeout, ..args.live.cluster.to_access(deadline) };
 
     let has_other_evidence =
         !args.evidence.log.is_empty() || !args.evidence.evidence.is_empty() || args.probe.probe.is_some();
     let has_only_cluster = !has_other_evidence && !args.subject.cluster.is_empty();
-    let is_live = args.live.cluster.is_named() || (has_only_cluster && access.is_there());
+    let is_live = args.live.cluster.is_explicit() || (has_only_cluster && access.is_available());
     is_live.then_some(access)
 }
 
@@ -80,7 +80,7 @@ fn to_probe_options(args: &ProbeArgs) -> ProbeOptions {
         skips_tls_verification: args.no_verify_tls,
         writes: args.write_probe,
         as_target: args.as_target,
-        timeout: args.limit(),
+        timeout: args.time_limit(),
     }
 }
 

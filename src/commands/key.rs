@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::{Format, KeyArgs, repeat_flags};
 use crate::model::target::DEFAULT_REGION;
 use crate::suggestion::Subcommand;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::keys::{self, KeyAction, KeyOutcome, KeyRequest, KeyStorage};
 
-pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     crate::workflow::forges::require_configured_context(
         args.flag_without_context.as_deref(),
         &args.repo,
@@ -25,7 +25,7 @@ pub(super) fn run(args: &KeyArgs, format: Format, now: Timestamp) -> anyhow::Res
         Some(false) => 1,
         None => 4,
     };
-    Ok(Answer { code, notes, ..Answer::of(&report, format) })
+    Ok(CommandOutput { exit_code: code, notes, ..CommandOutput::from_report(&report, format) })
 }
 
 fn to_request(args: &KeyArgs) -> KeyRequest {

@@ -9,12 +9,12 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::PipelineArgs;
 use crate::failure::{hint_of, kind_of};
 use crate::model::finding::{Finding, Level};
 use crate::report;
-use crate::workflow::errors::causes;
+use crate::workflow::errors::error_messages;
 
 /// The results that a command passes to the pipeline.
 #[derive(Debug, Clone, Default)]
@@ -26,28 +26,29 @@ pub(super) struct StepOutputs {
     /// Warnings and errors among these become annotations.
     pub(super) findings: Vec<Finding>,
     /// The `exit-meaning` output for exit code 1. The default is `differences`.
-    // RENAME: exit_1_meaning
-    pub(super) found: Option<&'static str>,
+    pub(super) exit_1_meaning: Option<&'static str>,
 }
 
-// RENAME: StepResult
-pub(super) type Ended = anyhow::Result<(Answer, StepOutputs)>;
+pub(super) type StepResult = anyhow::Result<(CommandOutput, StepOutputs)>;
 
 /// Writes the pipeline's files, even if the command failed. Each output in `names` is written, if necessary as empty.
 ///
 /// # Errors
 /// Returns the command's error, or else the error from writing a file.
-// RENAME: finish_step
-pub(super) fn written(args: &PipelineArgs, names: &[&'static str], result: Ended) -> anyhow::Result<Answer> {
+pub(super) fn finish_step(
+    args: &PipelineArgs,
+    names: &[&'static str],
+    result: StepResult,
+) -> anyhow::Result<CommandOutput> {
     let write_result = write_files(args, names, &result);
     let (output, _) = result?;
     write_result?;
     Ok(output)
 }
 
-fn write_files(args: &PipelineArgs, names: &[&'static str], result: &Ended) -> anyhow::Result<()> {
+fn write_files(args: &PipelineArgs, names: &[&'static str], result: &StepResult) -> anyhow::Result<()> {
     let (code, step) = match result {
-        Ok((output, step)) => (output.code, step.clone()),
+        Ok((output, step)) => (output.exit_code, step.clone()),
         Err(error) => (kind_of(error).exit_code(), StepOutputs::default()),
     };
     let mut values = Vec::new();
@@ -74,7 +75,7 @@ fn write_files(args: &PipelineArgs, names: &[&'static str], result: &Ended) -> a
 fn exit_meaning(code: u8, step: &StepOutputs) -> &'static str {
     match code {
         0 => "done",
-        1 => step.found.unwrap_or("differences"),
+        1 => step.exit_1_meaning.unwrap_or("differences"),
         2 => "usage",
         3 => "refused",
         _ => "outside",
@@ -94,13 +95,13 @@ fn format_dotenv(values: &[(&str, String)]) -> String {
 }
 
 /// Returns the GitHub Actions workflow commands for errors, warnings and notes, without duplicates.
-fn format_annotations(result: &Ended) -> String {
+fn format_annotations(result: &StepResult) -> String {
     let (findings, notes, failure) = match result {
         Ok((output, step)) => {
-            let failure = output.failure.as_ref().map(|failure| (failure.fact.clone(), failure.hint.clone()));
+            let failure = output.failure.as_ref().map(|failure| (failure.message.clone(), failure.hint.clone()));
             (step.findings.clone(), output.notes.clone(), failure)
         }
-        Err(error) => (Vec::new(), Vec::new(), Some((causes(error).join(": "), hint_of(error).cloned()))),
+        Err(error) => (Vec::new(), Vec::new(), Some((error_messages(error).join(": "), hint_of(error).cloned()))),
     };
     let mut commands: Vec<String> = Vec::new();
     if let Some((message, hint)) = failure {
@@ -112,7 +113,7 @@ fn format_annotations(result: &Ended) -> String {
             Level::Warn => "warning",
             Level::Note => continue,
         };
-        commands.push(format_annotation(severity, finding.id, &finding.fact, finding.hint_text().as_deref()));
+        commands.push(format_annotation(severity, finding.id, &finding.message, finding.hint_text().as_deref()));
     }
     commands.extend(notes.iter().map(|note| format_annotation("notice", "leeward", note, None)));
     let mut seen = BTreeSet::new();

@@ -2,14 +2,14 @@
 
 use jiff::Timestamp;
 
-use super::Answer;
+use super::CommandOutput;
 use super::recovery::{to_output, to_recovery_request};
 use crate::cli::{Format, PlanArgs};
 use crate::git::Repository;
 use crate::suggestion::Arguments;
 use crate::workflow::plan::{self, PlanRequest};
 
-pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &PlanArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
     let repository = Repository::open(&args.recovery.repository.repo)?;
 
     let mut recovery = to_recovery_request(&args.recovery)?;

@@ -1,8 +1,8 @@
 //! `leeward preview`: shows how merging a change affects the live cluster, and can post that on the pull request.
 
-use super::Answer;
-use super::comment::Comments;
-use super::outputs::{self, Ended, StepOutputs};
+use super::CommandOutput;
+use super::comment::CommentStep;
+use super::outputs::{self, StepOutputs, StepResult};
 use crate::cli::{DryRunArg, Format, PreviewArgs, SecretsArg};
 use crate::git::Repository;
 use crate::report::Report as _;
@@ -13,28 +13,33 @@ const PIPELINE_OUTPUTS: [&str; 2] = ["pull-request-number", "operation"];
 /// GitHub limits the summary of a step to 1 MiB.
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
-pub(super) fn run(args: &PreviewArgs, format: Format) -> anyhow::Result<Answer> {
-    outputs::written(&args.pipeline, &PIPELINE_OUTPUTS, preview_and_comment(args, format))
+pub(super) fn run(args: &PreviewArgs, format: Format) -> anyhow::Result<CommandOutput> {
+    outputs::finish_step(&args.pipeline, &PIPELINE_OUTPUTS, preview_and_comment(args, format))
 }
 
-fn preview_and_comment(args: &PreviewArgs, format: Format) -> Ended {
+fn preview_and_comment(args: &PreviewArgs, format: Format) -> StepResult {
     let repository = Repository::open(&args.change.repo)?;
     let outcome = preview::run(&repository, &to_request(args))?;
 
     let code = outcome.exit_code();
     let report = outcome.report;
-    let mut output = Answer { code, failure: outcome.failure, notes: outcome.notes, ..Answer::of(&report, format) };
+    let mut output = CommandOutput {
+        exit_code: code,
+        failure: outcome.failure,
+        notes: outcome.notes,
+        ..CommandOutput::from_report(&report, format)
+    };
     let summary = report.comments("preview", MAX_SUMMARY_BYTES).into_iter().next();
     let mut step = StepOutputs { summary, findings: report.findings.clone(), ..StepOutputs::default() };
 
-    let comments = Comments {
-        asked: &args.comment,
-        timeout: args.builder.timeout,
+    let comments = CommentStep {
+        args: &args.comment,
+        timeout_seconds: args.builder.timeout,
         kind: "preview",
         branch: &report.head.name,
-        past: None,
+        closed_pull: None,
     };
-    comments.keep(&repository, |limit| report.comments("preview", limit), &mut output, &mut step);
+    comments.post_if_requested(&repository, |limit| report.comments("preview", limit), &mut output, &mut step);
     Ok((output, step))
 }
 

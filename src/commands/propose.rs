@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 
-use super::Answer;
+use super::CommandOutput;
 use super::outputs::{self, StepOutputs};
 use super::recovery::{to_output, to_recovery_request};
 use crate::cli::{Format, ProposeArgs};
@@ -15,11 +15,11 @@ const OUTPUT_NAMES: [&str; 5] = ["branch", "commit", "pull-request-url", "pull-r
 /// GitHub accepts a step summary of up to 1 MiB.
 const MAX_SUMMARY_BYTES: usize = 1_000_000;
 
-pub(super) fn run(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<Answer> {
-    outputs::written(&args.pipeline, &OUTPUT_NAMES, run_workflow(args, format, now))
+pub(super) fn run(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<CommandOutput> {
+    outputs::finish_step(&args.pipeline, &OUTPUT_NAMES, run_workflow(args, format, now))
 }
 
-fn run_workflow(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<(Answer, StepOutputs)> {
+fn run_workflow(args: &ProposeArgs, format: Format, now: Timestamp) -> anyhow::Result<(CommandOutput, StepOutputs)> {
     let repository = Repository::open(&args.recovery.repository.repo)?;
     let outcome = propose::run(&repository, to_request(args)?, now)?;
 
@@ -71,6 +71,6 @@ fn step_outputs(report: &PlanReport) -> StepOutputs {
         ],
         summary: Some(format!("{}{link}\n", report.markdown(MAX_SUMMARY_BYTES))),
         findings: report.findings.iter().chain(cluster_findings).cloned().collect(),
-        found: None,
+        exit_1_meaning: None,
     }
 }

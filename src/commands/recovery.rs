@@ -4,21 +4,21 @@ use std::path::Path;
 
 use anyhow::Context as _;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::{Activation, Format, IncidentArgs, RecoveryArgs, TargetArgs, repeat_flags};
 use crate::failure::Failure;
 use crate::model::incident::Stage;
-use crate::model::name::{IncidentId, object_name};
-use crate::model::target::{SecretKey, Target};
-use crate::model::target_entry::{CaEntry, TargetEntry, TargetType, WrittenAs};
+use crate::model::name::{IncidentId, parse_object_name};
+use crate::model::target::{SecretKeyRef, Target};
+use crate::model::target_entry::{CaEntry, TargetEntry, TargetSyntax, TargetType};
 use crate::model::version::Version;
-use crate::plan::Scope;
+use crate::plan::StorageScope;
 use crate::redact;
 use crate::render::overlay::ActivationMethod;
-use crate::report::verdict_read;
+use crate::report::parse_verdict;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::{
-    ConfigFile, Diagnosis, IncidentOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest,
+    ConfigFile, IncidentOptions, MissingOption, RecoveryFlags, RecoveryOutcome, RecoveryRequest, SavedDiagnosis,
     SavedVerdict, SelectionOptions, TargetOptions, sanitize_line,
 };
 use crate::workflow::{RepositoryOptions, files};
@@ -34,7 +34,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
     }
     let inline = parse_inline_target(target)?;
     if let Some(name) = &target.credentials_secret {
-        object_name("Secret", name)?;
+        parse_object_name("Secret", name)?;
     }
 
     let build = repository.builder.to_options();
@@ -45,7 +45,7 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
             all: selection.all,
             exclude: selection.exclude.clone(),
             storage: selection.storage.clone(),
-            scope: if selection.only_storage { Scope::OnlyStorage } else { Scope::Endpoint },
+            scope: if selection.only_storage { StorageScope::OnlyStorage } else { StorageScope::Endpoint },
         },
         target: TargetOptions {
             name: target.to.clone(),
@@ -73,14 +73,14 @@ pub(super) fn to_recovery_request(args: &RecoveryArgs) -> anyhow::Result<Recover
         operator_version: selection.operator_version.as_deref().map(Version::parse).transpose()?,
         diagnosis: incident.diagnosis.as_deref().map(read_diagnosis_file).transpose()?,
         verdicts: incident.verdict.iter().map(|path| read_verdict_file(path)).collect::<anyhow::Result<_>>()?,
-        access: incident.look.as_ref().map(|flags| flags.to_access(build.timeout)),
+        access: incident.live_cluster.as_ref().map(|flags| flags.to_access(build.timeout)),
         flags: repeat_recovery_flags(args),
     })
 }
 
-fn read_diagnosis_file(path: &Path) -> anyhow::Result<Diagnosis> {
-    files::text(path, MAX_REPORT_BYTES, Diagnosis::source_command())
-        .and_then(|text| Diagnosis::parse(&text))
+fn read_diagnosis_file(path: &Path) -> anyhow::Result<SavedDiagnosis> {
+    files::read_text(path, MAX_REPORT_BYTES, SavedDiagnosis::source_command())
+        .and_then(|text| SavedDiagnosis::parse(&text))
         .with_context(|| format!("failed to read diagnosis `{}`", path.display()))
 }
 
@@ -90,8 +90,8 @@ fn read_verdict_file(path: &Path) -> anyhow::Result<SavedVerdict> {
         .flag("--incident", placeholder("ID"))
         .switch("--test-backup")
         .flag("--verdict-out", placeholder("FILE"));
-    let report = files::text(path, MAX_REPORT_BYTES, hint)
-        .and_then(|text| verdict_read(&text))
+    let report = files::read_text(path, MAX_REPORT_BYTES, hint)
+        .and_then(|text| parse_verdict(&text))
         .with_context(|| format!("failed to read verdict `{file}`"))?;
 
     Ok(SavedVerdict { file, report })
@@ -119,11 +119,11 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
     }
 
     let mut stage = incident.without(&setting_names);
-    if let Some(api_server) = &args.incident.look
+    if let Some(api_server) = &args.incident.live_cluster
         && args.incident.stage != Stage::Protect
     {
         stage = stage.append(&api_server.to_flags());
-        stage.redact(&redact::text);
+        stage.redact(&redact::url_credentials);
     }
 
     RecoveryFlags { settings, clusters, stage, plan_only: Arguments::new() }
@@ -131,7 +131,7 @@ fn repeat_recovery_flags(args: &RecoveryArgs) -> RecoveryFlags {
 
 /// Returns the target that `--endpoint` or `--size` defines.
 fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
-    let ca = args.ca_secret.as_deref().map(SecretKey::parse).transpose()?;
+    let ca = args.ca_secret.as_deref().map(SecretKeyRef::parse).transpose()?;
     let entry = match (&args.endpoint, &args.size) {
         (None, None) => return Ok(None),
         (Some(_), _) => TargetEntry {
@@ -151,7 +151,7 @@ fn parse_inline_target(args: &TargetArgs) -> Result<Option<Target>, Failure> {
         },
     };
     let default_name = if args.endpoint.is_some() { "secondary" } else { "buffer" };
-    entry.target(args.to.as_deref().unwrap_or(default_name), WrittenAs::Flags).map(Some)
+    entry.to_target(args.to.as_deref().unwrap_or(default_name), TargetSyntax::Flags).map(Some)
 }
 
 impl RecoveryArgs {
@@ -165,9 +165,9 @@ impl RecoveryArgs {
     }
 }
 
-pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> Answer {
+pub(super) fn to_output(outcome: RecoveryOutcome, format: Format) -> CommandOutput {
     let RecoveryOutcome { report, failure, notes } = outcome;
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
 
-    Answer { code, failure, notes, ..Answer::of(&report, format) }
+    CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) }
 }

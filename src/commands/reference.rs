@@ -2,23 +2,23 @@
 
 use clap::CommandFactory as _;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::{Cli, SchemaArg};
 use crate::model::config::Config;
 use crate::report::{DiagnosisReport, StatusReport, VerdictReport};
 
-pub(super) fn schema(document: SchemaArg) -> anyhow::Result<Answer> {
+pub(super) fn schema(document: SchemaArg) -> anyhow::Result<CommandOutput> {
     let schema = match document {
         SchemaArg::Config => schemars::schema_for!(Config),
         SchemaArg::Diagnosis => schemars::schema_for!(DiagnosisReport),
         SchemaArg::Status => schemars::schema_for!(StatusReport),
         SchemaArg::Verdict => schemars::schema_for!(VerdictReport),
     };
-    Ok(Answer::done(serde_json::to_string_pretty(&schema)? + "\n"))
+    Ok(CommandOutput::success(serde_json::to_string_pretty(&schema)? + "\n"))
 }
 
-pub(super) fn man() -> anyhow::Result<Answer> {
+pub(super) fn man() -> anyhow::Result<CommandOutput> {
     let mut page = Vec::new();
     clap_mangen::Man::new(Cli::command()).render(&mut page)?;
-    Ok(Answer::done(String::from_utf8_lossy(&page).into_owned()))
+    Ok(CommandOutput::success(String::from_utf8_lossy(&page).into_owned()))
 }

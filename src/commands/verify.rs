@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 
-use super::Answer;
-use super::comment::Comments;
-use super::outputs::{self, Ended, StepOutputs};
+use super::CommandOutput;
+use super::comment::CommentStep;
+use super::outputs::{self, StepOutputs, StepResult};
 use crate::cli::{Format, SecretUse, VerifyArgs, repeat_flags};
 use crate::forge::Marker;
 use crate::git::Repository;
-use crate::kubernetes::How;
+use crate::kubernetes::ReadDetail;
 use crate::model::name::IncidentId;
 use crate::report::Report as _;
 use crate::suggestion::Arguments;
@@ -30,10 +30,10 @@ pub(super) fn run(
     format: Format,
     now: Timestamp,
     on_progress: &dyn Fn(&str),
-) -> anyhow::Result<Answer> {
+) -> anyhow::Result<CommandOutput> {
     let result =
         verify_proposal(&to_request(args), now, on_progress).and_then(|outcome| publish(outcome, args, format));
-    outputs::written(&args.pipeline, &PIPELINE_OUTPUTS, result)
+    outputs::finish_step(&args.pipeline, &PIPELINE_OUTPUTS, result)
 }
 
 fn to_request(args: &VerifyArgs) -> VerifyRequest {
@@ -56,8 +56,8 @@ fn to_request(args: &VerifyArgs) -> VerifyRequest {
         access: live.cluster.to_access(STEP_TIMEOUT),
         secrets: match live.secrets {
             SecretUse::None => None,
-            SecretUse::Metadata => Some(How::MetadataOnly),
-            SecretUse::Values => Some(How::Whole),
+            SecretUse::Metadata => Some(ReadDetail::MetadataOnly),
+            SecretUse::Values => Some(ReadDetail::Whole),
         },
         reconcile: wait.reconcile,
         timeout: Duration::from_secs(wait.timeout),
@@ -88,32 +88,33 @@ fn rerun_flags(args: &VerifyArgs) -> Arguments {
 }
 
 /// Renders the report, collects the pipeline outputs, and posts the comment if it was requested.
-fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> Ended {
+fn publish(outcome: VerifyOutcome, args: &VerifyArgs, format: Format) -> StepResult {
     let VerifyOutcome { report, notes, write_errors } = outcome;
-    let mut output = Answer { code: report.verdict.exit_code(), notes, ..Answer::of(&report, format) };
+    let mut output =
+        CommandOutput { exit_code: report.verdict.exit_code(), notes, ..CommandOutput::from_report(&report, format) };
     for error in &write_errors {
-        output.missed(error);
+        output.add_failure(error);
     }
 
     let backup_name = report.backup.as_ref().map(|backup| backup.name.clone()).unwrap_or_default();
     let mut step_outputs = StepOutputs {
         values: vec![("verdict", report.verdict.as_str().replace(' ', "-")), ("backup", backup_name)],
         summary: Some(report.markdown(usize::MAX)),
-        found: Some("failed"),
+        exit_1_meaning: Some("failed"),
         ..StepOutputs::default()
     };
 
     // The pull request is usually merged by now. The marker in its description still identifies it.
     let marker = Marker::new(&IncidentId::parse(&report.incident)?, report.stage);
-    let comments = Comments {
-        asked: &args.comment,
-        timeout: FORGE_TIMEOUT.as_secs(),
+    let comments = CommentStep {
+        args: &args.comment,
+        timeout_seconds: FORGE_TIMEOUT.as_secs(),
         kind: "verify",
         branch: &branch_name(&report.incident, report.stage),
-        past: Some((&report.base, marker)),
+        closed_pull: Some((&report.base, marker)),
     };
     let repository = Repository::open(&args.proposal.repo)?;
-    comments.keep(&repository, |limit| report.comments("verify", limit), &mut output, &mut step_outputs);
+    comments.post_if_requested(&repository, |limit| report.comments("verify", limit), &mut output, &mut step_outputs);
 
     Ok((output, step_outputs))
 }

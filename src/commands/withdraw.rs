@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use super::Answer;
+use super::CommandOutput;
 use crate::cli::{Format, WithdrawArgs};
 use crate::model::name::IncidentId;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::withdraw::{WithdrawOutcome, WithdrawRequest, withdraw};
 
-pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Answer> {
+pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<CommandOutput> {
     let list_incidents = SuggestedCommand::leeward(Subcommand::Status);
     let request = WithdrawRequest {
         repository: RepositoryOptions { path: args.repo.clone(), base: args.base.clone() },
@@ -22,5 +22,5 @@ pub(super) fn run(args: &WithdrawArgs, format: Format) -> anyhow::Result<Answer>
 
     let WithdrawOutcome { report, failure, notes } = withdraw(&request)?;
     let code = failure.as_ref().map_or(0, |failure| failure.kind.exit_code());
-    Ok(Answer { code, failure, notes, ..Answer::of(&report, format) })
+    Ok(CommandOutput { exit_code: code, failure, notes, ..CommandOutput::from_report(&report, format) })
 }

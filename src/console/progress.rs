@@ -69,7 +69,7 @@ fn create_bar() -> ProgressBar {
 }
 
 fn sanitize(text: &str) -> String {
-    report::escaped(&redact::text(text))
+    report::escaped(&redact::url_credentials(text))
 }
 
 fn write_line(line: &str) {

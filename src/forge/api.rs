@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::error::{ApiError, ApiErrorKind};
 use super::http::HttpClient;
-use super::types::{Author, Comment, Draft, PullRequest, State};
+use super::types::{Author, Comment, PullRequest, PullRequestSpec, PullRequestState};
 
 /// Sends requests for one project. Paths are relative to the project, or to the API root if they start with `/`.
 pub(super) struct ProjectClient {
@@ -64,7 +64,7 @@ pub(super) trait Api: Sync {
     fn list_pulls(&self, client: &ProjectClient, head: &str, base: &str) -> Result<Vec<PullRequest>, ApiError>;
 
     /// Opens a pull request. Fails with a conflict if the branch already has one.
-    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError>;
+    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError>;
 
     /// Adds labels, and creates those that the project does not have.
     fn add_labels(&self, client: &ProjectClient, number: u64, labels: &[String]) -> Result<(), ApiError>;
@@ -153,10 +153,10 @@ pub(super) fn parse_pull(item: &Value, draft_prefixes: &[&str]) -> Result<PullRe
     let (title, has_draft_prefix) = strip_draft_prefix(&string_field(item, "title"), draft_prefixes);
     let is_merged = item["merged"] == true || item["merged_at"].is_string();
     let state = match string_field(item, "state").as_str() {
-        _ if is_merged => State::Merged { commit: item["merge_commit_sha"].as_str().map(str::to_owned) },
-        "open" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => State::Draft,
-        "open" => State::Open,
-        _ => State::Closed,
+        _ if is_merged => PullRequestState::Merged { commit: item["merge_commit_sha"].as_str().map(str::to_owned) },
+        "open" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => PullRequestState::Draft,
+        "open" => PullRequestState::Open,
+        _ => PullRequestState::Closed,
     };
     let org = string_field(&item["base"]["repo"]["owner"], "login");
     let teams =

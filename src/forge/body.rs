@@ -5,7 +5,7 @@
 
 use sha2::{Digest as _, Sha256};
 
-use super::types::{Draft, Marker};
+use super::types::{Marker, PullRequestSpec};
 
 /// Digests of the content that leeward generated.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -17,7 +17,7 @@ struct Digests {
 }
 
 impl Digests {
-    fn from_spec(spec: &Draft) -> Self {
+    fn from_spec(spec: &PullRequestSpec) -> Self {
         Self { title: digest(&spec.title), text: digest(&spec.body), reviewers: digest(&spec.reviewers.join(",")) }
     }
 }
@@ -44,12 +44,12 @@ pub(super) fn has_marker(text: &str, marker: &Marker) -> bool {
 }
 
 /// Returns the description of a new pull request.
-pub(super) fn new_description(spec: &Draft, marker: &Marker) -> String {
+pub(super) fn new_description(spec: &PullRequestSpec, marker: &Marker) -> String {
     render_section(&spec.body, marker, &Digests::from_spec(spec))
 }
 
 /// Returns the updates that make a pull request match `spec`. A title that a user changed is kept.
-pub(super) fn plan_edit(old_title: &str, old_text: &str, spec: &Draft, marker: &Marker) -> PullRequestEdit {
+pub(super) fn plan_edit(old_title: &str, old_text: &str, spec: &PullRequestSpec, marker: &Marker) -> PullRequestEdit {
     // Without both markers, generated text cannot be told apart from a user's text.
     let Some(Section { start, end, digests: Some(previous) }) = find_section(old_text, marker) else {
         return PullRequestEdit::default();

@@ -11,7 +11,7 @@ use super::Forge;
 use super::api::parse_comment;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::TokenUser;
-use super::types::{Comment, Commented};
+use super::types::{Comment, CommentCounts};
 use crate::failure::{Failure, refused};
 
 /// The maximum number of passes over the comments. Remaining duplicates are left for the next run.
@@ -28,16 +28,15 @@ impl Forge {
     /// Creates, updates and deletes the comments of `kind` on a pull request until they match `parts`.
     ///
     /// Each part must start with its marker, `<!-- leeward:KIND part=N of=M -->`.
-    // RENAME: sync_comments
-    pub fn comment(&self, number: u64, kind: &str, parts: &[String]) -> anyhow::Result<Commented> {
+    pub fn sync_comments(&self, number: u64, kind: &str, parts: &[String]) -> anyhow::Result<CommentCounts> {
         let parts: Vec<String> = parts.iter().map(|part| self.api().sanitize(part)).collect();
         self.validate_parts(&parts, kind)?;
         let result = self.reconcile_comments(number, kind, &parts).map_err(|error| self.to_failure(error));
         result.with_context(|| format!("failed to update the comments on pull request {number}"))
     }
 
-    fn reconcile_comments(&self, number: u64, kind: &str, parts: &[String]) -> Result<Commented, ApiError> {
-        let mut counts = Commented::default();
+    fn reconcile_comments(&self, number: u64, kind: &str, parts: &[String]) -> Result<CommentCounts, ApiError> {
+        let mut counts = CommentCounts::default();
         let mut uncertain = None;
         for _ in 0..MAX_PASSES {
             let items = self.client.list(&self.api().comments_path(number), &[])?;
@@ -61,7 +60,7 @@ impl Forge {
         &self,
         number: u64,
         step: &CommentStep,
-        counts: &mut Commented,
+        counts: &mut CommentCounts,
     ) -> Result<Option<ApiError>, ApiError> {
         let api = self.api();
         let client = &self.client;

@@ -4,9 +4,9 @@
 
 use reqwest::Url;
 
-use super::environment::Environment;
-use super::kind::Kind;
-use crate::failure::{Failure, outside, refused};
+use super::environment::ForgeEnvironment;
+use super::kind::ForgeKind;
+use crate::failure::{Failure, external, refused};
 use crate::model::git_address::GitAddress;
 use crate::model::percent;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
@@ -14,7 +14,7 @@ use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 /// A project on a forge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Project {
-    pub kind: Kind,
+    pub kind: ForgeKind,
     /// The base URL of the web interface.
     pub web: String,
     /// The base URL of the API.
@@ -25,18 +25,22 @@ pub struct Project {
 
 impl Project {
     /// Returns the project at a remote URL. `requested_kind` overrides the detected kind of forge.
-    pub fn detect(remote: &str, requested_kind: Option<Kind>, environment: &Environment) -> Result<Self, Failure> {
+    pub fn detect(
+        remote: &str,
+        requested_kind: Option<ForgeKind>,
+        environment: &ForgeEnvironment,
+    ) -> Result<Self, Failure> {
         let address = GitAddress::parse(remote).and_then(|address| {
             Some((Url::parse(&format!("{}://{}", address.scheme, address.authority())).ok()?, address.path))
         });
         let Some((remote_origin, path)) = address else {
             return Err(
-                outside("the remote is a local folder or not an address, so it has no forge").hint(set_url_hint())
+                external("the remote is a local folder or not an address, so it has no forge").hint(set_url_hint())
             );
         };
         let host = remote_origin.host_str().unwrap_or_default();
         let Some(kind) = requested_kind.or_else(|| detect_kind(host, environment)) else {
-            return Err(outside(format!("the type of the forge `{host}` is not known: github, gitlab or gitea"))
+            return Err(external(format!("the type of the forge `{host}` is not known: github, gitlab or gitea"))
                 .hint(Hint::flag("--forge", placeholder("FORGE"))));
         };
         let (web, api) = base_urls(kind, &remote_origin, environment);
@@ -45,9 +49,9 @@ impl Project {
         let prefix = format!("{}/", web.path().trim_matches('/'));
         let path = path.strip_prefix(&prefix).filter(|_| prefix.len() > 1).unwrap_or(&path);
         let depth = path.split('/').count();
-        if depth < 2 || depth > 2 && kind != Kind::GitLab {
+        if depth < 2 || depth > 2 && kind != ForgeKind::GitLab {
             let name = kind.profile().name;
-            return Err(outside(format!("`{path}` on `{host}` is not a project of {name}: it has to be OWNER/NAME"))
+            return Err(external(format!("`{path}` on `{host}` is not a project of {name}: it has to be OWNER/NAME"))
                 .hint(set_url_hint()));
         }
         // Plain HTTP is allowed only on loopback, or if the Git remote itself uses it.
@@ -76,22 +80,22 @@ impl Project {
     /// Returns the URL of the page on which a user can open the pull request manually.
     pub fn compare_url(&self, base: &str, head: &str) -> String {
         let web = &self.web;
-        let path = percent::path(&self.path);
-        if self.kind == Kind::GitLab {
+        let path = percent::encode_path(&self.path);
+        if self.kind == ForgeKind::GitLab {
             return format!(
                 "{web}/{path}/-/merge_requests/new?merge_request%5Bsource_branch%5D={}&merge_request%5Btarget_branch%5D={}",
-                percent::segment(head),
-                percent::segment(base)
+                percent::encode_segment(head),
+                percent::encode_segment(base)
             );
         }
-        let query = if self.kind == Kind::GitHub { "?expand=1" } else { "" };
-        format!("{web}/{path}/compare/{}...{}{query}", percent::path(base), percent::path(head))
+        let query = if self.kind == ForgeKind::GitHub { "?expand=1" } else { "" };
+        format!("{web}/{path}/compare/{}...{}{query}", percent::encode_path(base), percent::encode_path(head))
     }
 
     /// Returns a shell command that sets `variable` to a token for this host.
     pub(super) fn export_token_command(&self, variable: &str) -> String {
         match self.kind {
-            Kind::GitHub => format!("export {variable}=\"$(gh auth token --hostname {})\"", self.web_host()),
+            ForgeKind::GitHub => format!("export {variable}=\"$(gh auth token --hostname {})\"", self.web_host()),
             kind => format!("export {variable}=TOKEN # {}", kind.profile().permissions),
         }
     }
@@ -105,8 +109,8 @@ fn set_url_hint() -> SuggestedCommand {
 }
 
 /// Tries the well-known hosts, then the CI variables, and then keywords in the host name.
-fn detect_kind(host: &str, environment: &Environment) -> Option<Kind> {
-    let find = |predicate: &dyn Fn(Kind) -> bool| Kind::ALL.into_iter().find(|kind| predicate(*kind));
+fn detect_kind(host: &str, environment: &ForgeEnvironment) -> Option<ForgeKind> {
+    let find = |predicate: &dyn Fn(ForgeKind) -> bool| ForgeKind::ALL.into_iter().find(|kind| predicate(*kind));
     if let Some(kind) = find(&|kind| kind.profile().hosts.contains(&host)) {
         return Some(kind);
     }
@@ -115,11 +119,11 @@ fn detect_kind(host: &str, environment: &Environment) -> Option<Kind> {
         // Gitea and Forgejo runners set GitHub's variables, but their API path ends in `/v1`.
         let is_gitea =
             environment.url("GITHUB_API_URL").is_some_and(|url| url.path().trim_end_matches('/').ends_with("/v1"));
-        return Some(if is_gitea { Kind::Gitea } else { Kind::GitHub });
+        return Some(if is_gitea { ForgeKind::Gitea } else { ForgeKind::GitHub });
     }
     let by_variable = find(&|kind| kind.profile().url_variables.iter().any(|name| names_this_host(name)));
     let by_name = || find(&|kind| kind.profile().host_keywords.iter().any(|word| host.contains(word)));
-    by_variable.or_else(by_name).or(is_github_cloud(host).then_some(Kind::GitHub))
+    by_variable.or_else(by_name).or(is_github_cloud(host).then_some(ForgeKind::GitHub))
 }
 
 /// Returns whether a host is github.com or GitHub Enterprise Cloud, whose API is at `api.HOST`.
@@ -128,11 +132,11 @@ pub(super) fn is_github_cloud(host: &str) -> bool {
 }
 
 /// Returns the web URL and the API URL. CI variables for the same host take precedence over the defaults.
-fn base_urls(kind: Kind, remote_origin: &Url, environment: &Environment) -> (Url, Url) {
+fn base_urls(kind: ForgeKind, remote_origin: &Url, environment: &ForgeEnvironment) -> (Url, Url) {
     let host = remote_origin.host_str().unwrap_or_default();
     let [mut web_variable, mut api_variable] = kind.profile().url_variables;
-    if kind == Kind::Gitea && environment.url(web_variable).is_none() {
-        [web_variable, api_variable] = Kind::GitHub.profile().url_variables;
+    if kind == ForgeKind::Gitea && environment.url(web_variable).is_none() {
+        [web_variable, api_variable] = ForgeKind::GitHub.profile().url_variables;
     }
     let api_host = if is_github_cloud(host) { format!("api.{host}") } else { host.to_owned() };
     let configured_web = environment.url(web_variable).filter(|url| url.host_str() == Some(host));
@@ -150,7 +154,7 @@ fn base_urls(kind: Kind, remote_origin: &Url, environment: &Environment) -> (Url
         }
     };
     let default_api = || match kind {
-        Kind::GitHub if is_github_cloud(host) => format!("https://{api_host}"),
+        ForgeKind::GitHub if is_github_cloud(host) => format!("https://{api_host}"),
         _ => format!("{}/{}", web.as_str().trim_end_matches('/'), kind.profile().api_path),
     };
     let api = configured_api.filter(|_| use_configured_api).or_else(|| Url::parse(&default_api()).ok());

@@ -9,7 +9,7 @@ use reqwest::Url;
 use secrecy::SecretString;
 
 use super::detect::Project;
-use super::kind::Kind;
+use super::kind::ForgeKind;
 use crate::redact::FORGE_TOKENS;
 
 const PLAIN_VARIABLES: [&str; 13] = [
@@ -30,22 +30,20 @@ const PLAIN_VARIABLES: [&str; 13] = [
 
 /// The variables that forges and their pipelines use.
 #[derive(Clone, Default)]
-// RENAME: ForgeEnvironment
-pub struct Environment {
+pub struct ForgeEnvironment {
     tokens: BTreeMap<String, SecretString>,
     plain: BTreeMap<String, String>,
 }
 
-impl Environment {
+impl ForgeEnvironment {
     #[expect(clippy::disallowed_methods, reason = "the forges' own variables; clap does not know them")]
     pub fn read() -> Self {
         let names = FORGE_TOKENS.into_iter().chain(PLAIN_VARIABLES);
-        Self::of(names.filter_map(|name| Some((name, std::env::var(name).ok()?))))
+        Self::from_variables(names.filter_map(|name| Some((name, std::env::var(name).ok()?))))
     }
 
     /// Builds an environment from names and values. Blank values count as unset.
-    // RENAME: from_variables
-    pub fn of<'a>(variables: impl IntoIterator<Item = (&'a str, String)>) -> Self {
+    pub fn from_variables<'a>(variables: impl IntoIterator<Item = (&'a str, String)>) -> Self {
         let mut environment = Self::default();
         let variables = variables.into_iter().map(|(name, value)| (name.to_owned(), value.trim().to_owned()));
         for (name, value) in variables.filter(|(_, value)| !value.is_empty()) {
@@ -60,7 +58,7 @@ impl Environment {
 
     /// Returns the number of the pull request that triggered the CI job, if it belongs to `project`.
     pub fn pull_request(&self, project: &Project) -> Option<u64> {
-        let (project_variable, number) = if project.kind == Kind::GitLab {
+        let (project_variable, number) = if project.kind == ForgeKind::GitLab {
             ("CI_MERGE_REQUEST_PROJECT_PATH", self.plain("CI_MERGE_REQUEST_IID"))
         } else {
             let pull = self.plain("GITHUB_REF").and_then(|name| name.strip_prefix("refs/pull/"));
@@ -90,7 +88,7 @@ impl Environment {
     }
 }
 
-impl fmt::Debug for Environment {
+impl fmt::Debug for ForgeEnvironment {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let tokens: Vec<&String> = self.tokens.keys().collect();
         f.debug_struct("Environment").field("tokens", &tokens).field("plain", &self.plain).finish()

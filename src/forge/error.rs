@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::detect::Project;
 use super::http::ApiResponse;
-use super::kind::Kind;
-use crate::failure::{Failure, outside};
+use super::kind::ForgeKind;
+use crate::failure::{Failure, external};
 use crate::redact::Redactor;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
@@ -49,7 +49,7 @@ pub(super) struct ApiError {
 
 impl ApiError {
     pub(super) fn new(kind: ApiErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, failure: outside(message), retry: Retry::Never }
+        Self { kind, failure: external(message), retry: Retry::Never }
     }
 
     /// Returns whether the forge may have carried out the request despite the error.
@@ -100,7 +100,7 @@ pub(super) fn parse_response(response: &ApiResponse, request: &str, redactor: &R
         }
         (_, value) => {
             let detail = value.as_ref().map_or_else(|| text_message(response), json_message);
-            let detail = redactor.message(&detail, MAX_MESSAGE_CHARS);
+            let detail = redactor.external_message(&detail, MAX_MESSAGE_CHARS);
             let detail = if detail.is_empty() { detail } else { format!(": {detail}") };
             let error = ApiError::new(classify_status(response), format!("{request} returned {code}{detail}"));
             Err(if response.is_rate_limited { error.hint(retry_later_advice(response.wait)) } else { error })
@@ -171,7 +171,7 @@ fn collect_messages(value: &Value, parts: &mut Vec<String>) {
 pub(super) fn default_hint(error: &ApiError, project: &Project, variable: &str) -> Option<Hint> {
     let path = &project.path;
     let web = &project.web;
-    let github_reports = |text| project.kind == Kind::GitHub && error.failure.fact.contains(text);
+    let github_reports = |text| project.kind == ForgeKind::GitHub && error.failure.message.contains(text);
     let advice = match error.kind {
         ApiErrorKind::Unauthorized => project.export_token_command(variable),
         ApiErrorKind::Forbidden if github_reports("not permitted to create") => {

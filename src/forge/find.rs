@@ -10,8 +10,8 @@ use super::Forge;
 use super::api::parse_author;
 use super::body::has_marker;
 use super::error::{ApiError, ApiErrorKind};
-use super::kind::Kind;
-use super::types::{Author, Draft, Marker, PullRequest};
+use super::kind::ForgeKind;
+use super::types::{Author, Marker, PullRequest, PullRequestSpec};
 
 /// The number of polls for another run to open the pull request, about six seconds in total.
 const MAX_OPEN_POLLS: u32 = 4;
@@ -47,8 +47,7 @@ impl Forge {
     }
 
     /// Returns the open pull request of a branch, whoever opened it.
-    // RENAME: find_open_pull
-    pub fn open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
+    pub fn find_open_pull(&self, head: &str) -> anyhow::Result<Option<PullRequest>> {
         let pulls = self.api().list_pulls(&self.client, head, "").map_err(|error| self.to_failure(error));
         let pulls = pulls.with_context(|| format!("failed to look for the pull request of `{head}`"))?;
         Ok(pulls.into_iter().find(|pull| pull.state.is_open()))
@@ -62,7 +61,7 @@ impl Forge {
         let token_user = match self.client.get("/user") {
             Ok(user) => TokenUser::Named(parse_author(&user).name),
             Err(error) if !matches!(error.kind, ApiErrorKind::Forbidden | ApiErrorKind::NotFound) => return Err(error),
-            Err(_) if self.project.kind == Kind::GitHub => TokenUser::Bot,
+            Err(_) if self.project.kind == ForgeKind::GitHub => TokenUser::Bot,
             Err(_) => TokenUser::Unknown,
         };
         Ok(self.token_user.get_or_init(|| token_user))
@@ -94,8 +93,12 @@ impl Forge {
     }
 
     /// If this run did not move the branch, waits for the run that did to open the pull request.
-    pub(super) fn wait_for_other_run(&self, spec: &Draft, marker: &Marker) -> Result<Option<PullRequest>, ApiError> {
-        if spec.is_moved {
+    pub(super) fn wait_for_other_run(
+        &self,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+    ) -> Result<Option<PullRequest>, ApiError> {
+        if spec.moved_branch {
             return Ok(None);
         }
         for attempt in 0..MAX_OPEN_POLLS {
@@ -112,11 +115,11 @@ impl Forge {
     pub(super) fn wait_for_labels(
         &self,
         mut pull: PullRequest,
-        spec: &Draft,
+        spec: &PullRequestSpec,
         marker: &Marker,
     ) -> Result<PullRequest, ApiError> {
         for attempt in 0..MAX_LABEL_POLLS {
-            if spec.is_moved || !pull.is_ours || missing_names(&spec.labels, &pull.labels).is_empty() {
+            if spec.moved_branch || !pull.is_ours || missing_names(&spec.labels, &pull.labels).is_empty() {
                 break;
             }
             back_off(attempt);

@@ -8,8 +8,8 @@ use serde_json::{Value, json};
 
 use super::api::{Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, number_field, parse_pull, string_field};
 use super::error::{ApiError, ApiErrorKind};
-use super::kind::Kind;
-use super::types::{Draft, PullRequest};
+use super::kind::ForgeKind;
+use super::types::{PullRequest, PullRequestSpec};
 use crate::model::percent;
 
 pub(super) struct Gitea;
@@ -30,7 +30,7 @@ impl Api for Gitea {
         Ok(open)
     }
 
-    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError> {
+    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError> {
         // Set the labels at once, so that a concurrent run never sees the pull request without them.
         // An error is ignored here, because the caller adds missing labels afterwards and reports it then.
         let labels = label_ids(client, &spec.labels).unwrap_or_default();
@@ -40,8 +40,9 @@ impl Api for Gitea {
         let response = client.create("pulls", &body).map_err(|mut error| {
             // Gitea returns 404 both for a missing branch and for a project that the token cannot see.
             if error.kind == ApiErrorKind::NotFound {
-                let message = error.failure.fact;
-                error.failure.fact = format!("{message}: no branch `{}` or `{}`, or no rights", spec.head, spec.base);
+                let message = error.failure.message;
+                error.failure.message =
+                    format!("{message}: no branch `{}` or `{}`, or no rights", spec.head, spec.base);
             }
             error
         });
@@ -55,7 +56,7 @@ impl Api for Gitea {
 }
 
 fn parse_gitea_pull(item: &Value) -> Result<PullRequest, ApiError> {
-    parse_pull(item, Kind::Gitea.profile().draft_prefixes)
+    parse_pull(item, ForgeKind::Gitea.profile().draft_prefixes)
 }
 
 /// Returns the pull requests of a branch in a state, the newest first.
@@ -75,7 +76,7 @@ fn list_in_state(client: &ProjectClient, head: &str, state: &str) -> Result<Vec<
 }
 
 fn has_any_pull(client: &ProjectClient, head: &str, base: &str) -> Result<bool, ApiError> {
-    match client.get(&format!("pulls/{}/{}", percent::segment(base), percent::segment(head))) {
+    match client.get(&format!("pulls/{}/{}", percent::encode_segment(base), percent::encode_segment(head))) {
         Ok(_) => Ok(true),
         Err(error) if error.kind == ApiErrorKind::NotFound => Ok(false),
         Err(error) => Err(error),

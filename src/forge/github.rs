@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::api::{Api, LABEL_COLOR, LABEL_DESCRIPTION, ProjectClient, parse_pull, string_field};
 use super::error::{ApiError, ApiErrorKind};
-use super::types::{Draft, PullRequest};
+use super::types::{PullRequest, PullRequestSpec};
 use crate::model::percent;
 
 pub(super) struct GitHub;
@@ -23,12 +23,12 @@ impl Api for GitHub {
         items.iter().filter(is_from_branch).map(|item| parse_pull(item, &[])).collect()
     }
 
-    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError> {
+    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError> {
         let body = json!({
             "title": spec.title, "head": spec.head, "base": spec.base, "body": spec.body, "draft": spec.is_draft,
         });
         match client.create("pulls", &body) {
-            Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.fact.contains("already exists") => {
+            Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.message.contains("already exists") => {
                 Err(ApiError { kind: ApiErrorKind::Conflict, ..error })
             }
             response => parse_pull(&response?, &[]),
@@ -42,13 +42,15 @@ impl Api for GitHub {
 }
 
 fn create_label_if_missing(client: &ProjectClient, label: &str) -> Result<(), ApiError> {
-    match client.get(&format!("labels/{}", percent::segment(label))) {
+    match client.get(&format!("labels/{}", percent::encode_segment(label))) {
         Err(error) if error.kind == ApiErrorKind::NotFound => {}
         response => return response.map(drop),
     }
     match client.create("labels", &json!({"name": label, "color": LABEL_COLOR, "description": LABEL_DESCRIPTION})) {
         // A concurrent run has just created it.
-        Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.fact.contains("already_exists") => Ok(()),
+        Err(error) if error.kind == ApiErrorKind::Rejected && error.failure.message.contains("already_exists") => {
+            Ok(())
+        }
         response => response.map(drop),
     }
 }

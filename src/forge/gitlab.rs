@@ -9,15 +9,15 @@ use super::api::{
     Api, ProjectClient, json_object, number_field, parse_author, string_field, string_fields, strip_draft_prefix,
 };
 use super::error::{ApiError, ApiErrorKind};
-use super::kind::Kind;
-use super::types::{Draft, PullRequest, State};
+use super::kind::ForgeKind;
+use super::types::{PullRequest, PullRequestSpec, PullRequestState};
 use crate::model::percent;
 
 pub(super) struct GitLab;
 
 impl Api for GitLab {
     fn project_path(&self, name: &str) -> String {
-        format!("projects/{}", percent::segment(name))
+        format!("projects/{}", percent::encode_segment(name))
     }
 
     fn sanitize(&self, text: &str) -> String {
@@ -32,7 +32,7 @@ impl Api for GitLab {
         found.iter().filter(is_from_branch).map(parse_merge_request).collect()
     }
 
-    fn create(&self, client: &ProjectClient, spec: &Draft) -> Result<PullRequest, ApiError> {
+    fn create(&self, client: &ProjectClient, spec: &PullRequestSpec) -> Result<PullRequest, ApiError> {
         let body = json!({
             "source_branch": spec.head, "target_branch": spec.base, "title": spec.title,
             "description": spec.body, "labels": spec.labels.join(","),
@@ -67,7 +67,7 @@ impl Api for GitLab {
         let user_id = |name: &String| {
             let found = client.http.send(
                 Method::GET,
-                &format!("users?username={}", percent::segment(name)),
+                &format!("users?username={}", percent::encode_segment(name)),
                 &Value::Null,
                 true,
             )?;
@@ -116,13 +116,13 @@ fn escape_quick_actions(text: &str) -> String {
 fn parse_merge_request(item: &Value) -> Result<PullRequest, ApiError> {
     let commit = ["merge_commit_sha", "squash_commit_sha", "sha"].into_iter().find_map(|field| item[field].as_str());
     let (title, has_draft_prefix) =
-        strip_draft_prefix(&string_field(item, "title"), Kind::GitLab.profile().draft_prefixes);
+        strip_draft_prefix(&string_field(item, "title"), ForgeKind::GitLab.profile().draft_prefixes);
     let state = match string_field(item, "state").as_str() {
-        "merged" => State::Merged { commit: commit.map(str::to_owned) },
+        "merged" => PullRequestState::Merged { commit: commit.map(str::to_owned) },
         // A merge request is `locked` while it is being merged.
-        "opened" | "locked" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => State::Draft,
-        "opened" | "locked" => State::Open,
-        _ => State::Closed,
+        "opened" | "locked" if item["draft"].as_bool().unwrap_or(has_draft_prefix) => PullRequestState::Draft,
+        "opened" | "locked" => PullRequestState::Open,
+        _ => PullRequestState::Closed,
     };
     Ok(PullRequest {
         number: number_field(item, "iid")?,

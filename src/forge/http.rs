@@ -17,7 +17,7 @@ use super::error::{self, ApiError, ApiErrorKind, Retry};
 use super::retry;
 use super::token::Token;
 use super::transport;
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::http_client;
 use crate::redact::Redactor;
 
@@ -75,7 +75,7 @@ impl HttpClient {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
         let started = Instant::now();
         Ok(Self {
-            runtime: Some(runtime.map_err(|error| outside(format!("no runtime for the forge: {error}")))?),
+            runtime: Some(runtime.map_err(|error| external(format!("no runtime for the forge: {error}")))?),
             client: build_client(&api, default_headers(project, token)?, request_timeout)?,
             host: project.host().to_owned(),
             api,
@@ -205,7 +205,7 @@ impl HttpClient {
 
     /// Formats a request for messages, without its query string.
     fn describe_request(&self, method: &Method, url: &Url) -> String {
-        format!("`{} {}` on `{}`", method, self.redactor.text(url.path()), self.host)
+        format!("`{} {}` on `{}`", method, self.redactor.redact(url.path()), self.host)
     }
 }
 
@@ -228,7 +228,7 @@ fn build_client(api: &Url, headers: HeaderMap, request_timeout: Duration) -> Res
     let builder = if api.host_str().is_some_and(is_loopback) { builder.no_proxy() } else { builder };
     let builder = if api.scheme() == "http" { builder.tls_certs_only([]) } else { builder };
     builder.build().map_err(|_| {
-        outside("this machine has no CA certificates, so it cannot verify any forge")
+        external("this machine has no CA certificates, so it cannot verify any forge")
             .hint("apt-get install ca-certificates")
     })
 }

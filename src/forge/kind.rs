@@ -8,8 +8,7 @@ use super::github::GitHub;
 use super::gitlab::GitLab;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum, serde::Serialize)]
-// RENAME: ForgeKind
-pub enum Kind {
+pub enum ForgeKind {
     /// GitHub, Enterprise included.
     #[value(name = "github")]
     GitHub,
@@ -90,7 +89,7 @@ static GITEA: ForgeProfile = ForgeProfile {
     api: &Gitea,
 };
 
-impl Kind {
+impl ForgeKind {
     pub(super) const ALL: [Self; 3] = [Self::GitHub, Self::GitLab, Self::Gitea];
 
     pub(super) fn profile(self) -> &'static ForgeProfile {
@@ -102,8 +101,7 @@ impl Kind {
     }
 
     /// Returns the maximum size of a description or a comment, in bytes.
-    // RENAME: max_text_bytes
-    pub fn limit(self) -> usize {
+    pub fn max_text_bytes(self) -> usize {
         self.profile().text_limit
     }
 }

@@ -29,17 +29,19 @@ use std::time::Duration;
 use crate::failure::Failure;
 use api::{Api, ProjectClient};
 pub use detect::Project;
-pub use environment::Environment;
+pub use environment::ForgeEnvironment;
 use error::{ApiError, default_hint};
 use find::TokenUser;
 use http::HttpClient;
-pub use kind::Kind;
+pub use kind::ForgeKind;
 pub use token::Token;
-pub use types::{Author, Commented, Did, Draft, Kept, Marker, Past, PullRequest, State};
+pub use types::{
+    Author, CommentCounts, Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec,
+    PullRequestState, ReopenPolicy,
+};
 
 /// The number of bytes reserved for the hidden markers in a pull request description.
-// RENAME: MARKER_BYTES
-pub const FRAME: usize = 512;
+pub const MARKER_BYTES: usize = 512;
 
 /// An authenticated client for one project on a forge.
 pub struct Forge {
@@ -59,9 +61,8 @@ impl Forge {
     }
 
     /// Returns the maximum size of the generated part of a description, in bytes.
-    // RENAME: max_body_bytes
-    pub fn body_room(&self) -> usize {
-        self.project.kind.limit() - FRAME
+    pub fn max_body_bytes(&self) -> usize {
+        self.project.kind.max_text_bytes() - MARKER_BYTES
     }
 
     fn api(&self) -> &'static dyn Api {

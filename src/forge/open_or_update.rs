@@ -8,7 +8,9 @@ use super::Forge;
 use super::body;
 use super::error::{ApiError, ApiErrorKind};
 use super::find::missing_names;
-use super::types::{Did, Draft, Kept, Marker, Past, PullRequest, State};
+use super::types::{
+    Marker, PullRequest, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
+};
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, placeholder};
 
@@ -19,30 +21,40 @@ const MAX_CREATE_ATTEMPTS: u32 = 3;
 
 impl Forge {
     /// Opens the pull request, or updates the existing one. Failing to add a label or a reviewer is only a warning.
-    // RENAME: open_or_update
-    pub fn keep(&self, spec: &Draft, marker: &Marker, policy: Past) -> anyhow::Result<Kept> {
+    pub fn open_or_update(
+        &self,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+        policy: ReopenPolicy,
+    ) -> anyhow::Result<PullRequestOutcome> {
         let result = self.try_open_or_update(spec, marker, policy).map_err(|error| self.to_failure(error));
         result.with_context(|| format!("failed to open or update the pull request of `{}`", spec.head))
     }
 
-    fn try_open_or_update(&self, spec: &Draft, marker: &Marker, policy: Past) -> Result<Kept, ApiError> {
+    fn try_open_or_update(
+        &self,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+        policy: ReopenPolicy,
+    ) -> Result<PullRequestOutcome, ApiError> {
         let api = self.api();
-        let spec = &Draft { title: normalize_title(&spec.title), body: api.sanitize(&spec.body), ..spec.clone() };
+        let spec =
+            &PullRequestSpec { title: normalize_title(&spec.title), body: api.sanitize(&spec.body), ..spec.clone() };
         self.check_length(&body::new_description(spec, marker), &spec.head)?;
         match self.find_current(&spec.head, &spec.base, marker)? {
             Some(pull) if pull.state.is_open() => {
                 check_same_base(&pull, &spec.base)?;
                 let pull = self.wait_for_labels(pull, spec, marker)?;
-                self.update(pull, spec, marker, Did::Nothing)
+                self.update(pull, spec, marker, PullRequestAction::Nothing)
             }
             Some(pull) if !policy.allows_proposal(&pull.state) => {
-                Ok(Kept { pull, did: Did::Nothing, remarks: Vec::new() })
+                Ok(PullRequestOutcome { pull, action: PullRequestAction::Nothing, warnings: Vec::new() })
             }
-            Some(pull) if pull.state == State::Closed && pull.is_ours => self.reopen(pull, spec, marker),
+            Some(pull) if pull.state == PullRequestState::Closed && pull.is_ours => self.reopen(pull, spec, marker),
             // An earlier run opened the finished pull request, so there is no concurrent run to wait for.
             Some(_) => self.open(spec, marker),
             None => match self.wait_for_other_run(spec, marker)? {
-                Some(pull) => self.update(pull, spec, marker, Did::Nothing),
+                Some(pull) => self.update(pull, spec, marker, PullRequestAction::Nothing),
                 None => self.open(spec, marker),
             },
         }
@@ -51,9 +63,19 @@ impl Forge {
     /// Reopens a pull request, or opens a new one if the forge rejects that.
     ///
     /// GitHub cannot reopen a pull request whose branch was recreated, as it is after `withdraw`.
-    fn reopen(&self, pull: PullRequest, spec: &Draft, marker: &Marker) -> Result<Kept, ApiError> {
+    fn reopen(
+        &self,
+        pull: PullRequest,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+    ) -> Result<PullRequestOutcome, ApiError> {
         match self.api().set_open(&self.client, pull.number, true) {
-            Ok(()) => self.update(PullRequest { state: State::Open, ..pull }, spec, marker, Did::Reopened),
+            Ok(()) => self.update(
+                PullRequest { state: PullRequestState::Open, ..pull },
+                spec,
+                marker,
+                PullRequestAction::Reopened,
+            ),
             Err(error) if matches!(error.kind, ApiErrorKind::Rejected | ApiErrorKind::Conflict) => {
                 self.open(spec, marker)
             }
@@ -62,9 +84,9 @@ impl Forge {
     }
 
     /// Opens a pull request, or adopts the one that a concurrent run opened first.
-    fn open(&self, spec: &Draft, marker: &Marker) -> Result<Kept, ApiError> {
+    fn open(&self, spec: &PullRequestSpec, marker: &Marker) -> Result<PullRequestOutcome, ApiError> {
         let title = self.format_title(&spec.title, spec.is_draft);
-        let rendered = Draft { title, body: body::new_description(spec, marker), ..spec.clone() };
+        let rendered = PullRequestSpec { title, body: body::new_description(spec, marker), ..spec.clone() };
         let mut attempts = 0;
         let mut pull = loop {
             let error = match self.api().create(&self.client, &rendered) {
@@ -82,7 +104,7 @@ impl Forge {
                 .find_current(&spec.head, &spec.base, marker)
                 .map(|found| found.filter(|pull| pull.state.is_open()))
             {
-                Ok(Some(pull)) if already_exists => return self.update(pull, spec, marker, Did::Nothing),
+                Ok(Some(pull)) if already_exists => return self.update(pull, spec, marker, PullRequestAction::Nothing),
                 Ok(Some(pull)) => break pull,
                 // The request had no effect, so a retry cannot create a duplicate.
                 Ok(None) if !already_exists && attempts < MAX_CREATE_ATTEMPTS => {}
@@ -91,11 +113,16 @@ impl Forge {
         };
         let warnings =
             self.add_labels(&mut pull, spec).into_iter().chain(self.request_reviewers(&mut pull, spec)).collect();
-        Ok(Kept { pull, did: Did::Created, remarks: warnings })
+        Ok(PullRequestOutcome { pull, action: PullRequestAction::Created, warnings })
     }
 
     /// Closes `created` if leeward has an older open pull request for the same branches. Returns the one that stays.
-    fn close_if_duplicate(&self, created: PullRequest, spec: &Draft, marker: &Marker) -> Result<PullRequest, ApiError> {
+    fn close_if_duplicate(
+        &self,
+        created: PullRequest,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+    ) -> Result<PullRequest, ApiError> {
         let pulls = self.list_pulls(&spec.head, &spec.base, marker)?.into_iter();
         let oldest = pulls.filter(|pull| pull.is_ours && pull.state.is_open()).min_by_key(|pull| pull.number);
         match oldest {
@@ -108,16 +135,23 @@ impl Forge {
     }
 
     /// Brings an open pull request up to date.
-    fn update(&self, mut pull: PullRequest, spec: &Draft, marker: &Marker, action: Did) -> Result<Kept, ApiError> {
+    fn update(
+        &self,
+        mut pull: PullRequest,
+        spec: &PullRequestSpec,
+        marker: &Marker,
+        action: PullRequestAction,
+    ) -> Result<PullRequestOutcome, ApiError> {
         let mut warnings = Vec::new();
         if !pull.is_ours {
-            return Ok(Kept { pull, did: action, remarks: warnings });
+            return Ok(PullRequestOutcome { pull, action, warnings });
         }
         let edit = body::plan_edit(&pull.title, &pull.body, spec, marker);
         let mut is_changed = edit.title.is_some() || edit.body.is_some();
         if is_changed {
             self.check_length(edit.body.as_deref().unwrap_or_default(), &pull.url)?;
-            let title = edit.title.as_ref().map(|title| self.format_title(title, pull.state == State::Draft));
+            let title =
+                edit.title.as_ref().map(|title| self.format_title(title, pull.state == PullRequestState::Draft));
             self.api().edit(&self.client, pull.number, title, edit.body.as_deref())?;
         }
         if !missing_names(&spec.labels, &pull.labels).is_empty() {
@@ -129,12 +163,13 @@ impl Forge {
         }
         pull.title = edit.title.unwrap_or(pull.title);
         pull.body = edit.body.unwrap_or(pull.body);
-        let action = if action == Did::Nothing && is_changed { Did::Updated } else { action };
-        Ok(Kept { pull, did: action, remarks: warnings })
+        let action =
+            if action == PullRequestAction::Nothing && is_changed { PullRequestAction::Updated } else { action };
+        Ok(PullRequestOutcome { pull, action, warnings })
     }
 
     /// Adds the missing labels. Returns a warning if that fails.
-    fn add_labels(&self, pull: &mut PullRequest, spec: &Draft) -> Option<Failure> {
+    fn add_labels(&self, pull: &mut PullRequest, spec: &PullRequestSpec) -> Option<Failure> {
         let labels = missing_names(&spec.labels, &pull.labels);
         if labels.is_empty() {
             return None;
@@ -147,7 +182,7 @@ impl Forge {
     }
 
     /// Requests the missing reviewers, except for the author. Returns a warning if that fails.
-    fn request_reviewers(&self, pull: &mut PullRequest, spec: &Draft) -> Option<Failure> {
+    fn request_reviewers(&self, pull: &mut PullRequest, spec: &PullRequestSpec) -> Option<Failure> {
         let mut reviewers = missing_names(&spec.reviewers, &pull.reviewers);
         reviewers.retain(|name| !pull.author.name.eq_ignore_ascii_case(name));
         if reviewers.is_empty() {

@@ -7,9 +7,9 @@ use std::fmt;
 use secrecy::SecretString;
 
 use super::detect::{Project, is_github_cloud};
-use super::environment::Environment;
-use super::kind::Kind;
-use crate::failure::{Failure, outside};
+use super::environment::ForgeEnvironment;
+use super::kind::ForgeKind;
+use crate::failure::{Failure, external};
 
 /// A token, and the variable that it came from.
 #[derive(Clone)]
@@ -20,7 +20,7 @@ pub struct Token {
 
 impl Token {
     /// Returns the first token that is set among those allowed for the project's host.
-    pub fn choose(project: &Project, environment: &Environment) -> Result<Self, Failure> {
+    pub fn choose(project: &Project, environment: &ForgeEnvironment) -> Result<Self, Failure> {
         let names = token_variables(project, environment);
         let found = names.iter().find_map(|name| Some((*name, environment.token(name)?)));
         match found {
@@ -37,42 +37,42 @@ impl fmt::Debug for Token {
 }
 
 /// Returns the variables that can hold a token for the project's host, in order of precedence.
-fn token_variables(project: &Project, environment: &Environment) -> Vec<&'static str> {
+fn token_variables(project: &Project, environment: &ForgeEnvironment) -> Vec<&'static str> {
     let host = project.web_host();
     let names_this_host = |name: &&str| environment.url(name).is_some_and(|url| url.host_str() == Some(&*host));
     let name_only_other_hosts =
         |names: &[&str]| names.iter().any(|name| environment.url(name).is_some()) && !names.iter().any(names_this_host);
     let is_ci_host = names_this_host(&"GITHUB_SERVER_URL");
     match project.kind {
-        Kind::GitHub if is_github_cloud(&host) => vec!["GH_TOKEN", "GITHUB_TOKEN"],
-        Kind::GitHub if is_ci_host || names_this_host(&"GH_HOST") => {
+        ForgeKind::GitHub if is_github_cloud(&host) => vec!["GH_TOKEN", "GITHUB_TOKEN"],
+        ForgeKind::GitHub if is_ci_host || names_this_host(&"GH_HOST") => {
             vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN", "GH_TOKEN", "GITHUB_TOKEN"]
         }
-        Kind::GitHub => vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"],
-        Kind::GitLab if name_only_other_hosts(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) => vec![],
-        Kind::GitLab => vec!["GITLAB_TOKEN"],
-        Kind::Gitea if name_only_other_hosts(&["GITEA_SERVER_URL"]) => vec![],
-        Kind::Gitea if is_ci_host => vec!["GITEA_TOKEN", "FORGEJO_TOKEN", "GITHUB_TOKEN"],
-        Kind::Gitea => vec!["GITEA_TOKEN", "FORGEJO_TOKEN"],
+        ForgeKind::GitHub => vec!["GH_ENTERPRISE_TOKEN", "GITHUB_ENTERPRISE_TOKEN"],
+        ForgeKind::GitLab if name_only_other_hosts(&["GITLAB_HOST", "CI_SERVER_URL", "CI_API_V4_URL"]) => vec![],
+        ForgeKind::GitLab => vec!["GITLAB_TOKEN"],
+        ForgeKind::Gitea if name_only_other_hosts(&["GITEA_SERVER_URL"]) => vec![],
+        ForgeKind::Gitea if is_ci_host => vec!["GITEA_TOKEN", "FORGEJO_TOKEN", "GITHUB_TOKEN"],
+        ForgeKind::Gitea => vec!["GITEA_TOKEN", "FORGEJO_TOKEN"],
     }
 }
 
-fn missing_token_error(project: &Project, names: &[&str], environment: &Environment) -> Failure {
+fn missing_token_error(project: &Project, names: &[&str], environment: &ForgeEnvironment) -> Failure {
     let host = project.web_host();
     let Some(first) = names.first() else {
         let name = project.kind.profile().name;
-        let variable = if project.kind == Kind::GitLab { "GITLAB_HOST" } else { "GITEA_SERVER_URL" };
-        return outside(format!(
+        let variable = if project.kind == ForgeKind::GitLab { "GITLAB_HOST" } else { "GITEA_SERVER_URL" };
+        return external(format!(
             "the token in the environment is for another {name} than `{host}`, so it is not sent there"
         ))
         .hint(format!("export {variable}=https://{host}"));
     };
-    let message = if project.kind == Kind::GitLab && environment.token("CI_JOB_TOKEN").is_some() {
+    let message = if project.kind == ForgeKind::GitLab && environment.token("CI_JOB_TOKEN").is_some() {
         "`CI_JOB_TOKEN` cannot open merge requests, and `GITLAB_TOKEN` is not set".to_owned()
     } else {
         format!("no token for `{host}`: `{}` not set", names.join("`, `"))
     };
-    outside(message).hint(project.export_token_command(first))
+    external(message).hint(project.export_token_command(first))
 }
 
 #[cfg(test)]

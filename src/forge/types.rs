@@ -16,8 +16,7 @@ impl Marker {
 
 /// The desired content of a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: PullRequestSpec
-pub struct Draft {
+pub struct PullRequestSpec {
     pub title: String,
     /// Markdown, without the hidden markers.
     pub body: String,
@@ -32,13 +31,11 @@ pub struct Draft {
     pub is_draft: bool,
     /// Whether this run moved the branch. Among concurrent runs, that one opens the pull request and the others
     /// wait a few seconds, because simultaneous requests make Gitea open duplicates.
-    // RENAME: moved_branch
-    pub is_moved: bool,
+    pub moved_branch: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: PullRequestState
-pub enum State {
+pub enum PullRequestState {
     Open,
     /// Open as a draft.
     Draft,
@@ -50,7 +47,7 @@ pub enum State {
     },
 }
 
-impl State {
+impl PullRequestState {
     /// Returns whether it can still be merged.
     pub fn is_open(&self) -> bool {
         matches!(self, Self::Open | Self::Draft)
@@ -66,7 +63,7 @@ pub struct PullRequest {
     /// The title without a draft prefix.
     pub title: String,
     pub body: String,
-    pub state: State,
+    pub state: PullRequestState,
     pub head: String,
     pub base: String,
     pub labels: Vec<String>,
@@ -85,24 +82,22 @@ pub struct Author {
 
 /// What to do if the pull request is already closed or merged. The default is to do nothing.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: ReopenPolicy
-pub struct Past {
+pub struct ReopenPolicy {
     /// Reopen a closed pull request.
     pub reopen: bool,
     /// Open a new pull request after a merged one, because its change is no longer in the base.
     pub open_another: bool,
 }
 
-impl Past {
-    pub(super) fn allows_proposal(self, state: &State) -> bool {
-        if *state == State::Closed { self.reopen } else { self.open_another }
+impl ReopenPolicy {
+    pub(super) fn allows_proposal(self, state: &PullRequestState) -> bool {
+        if *state == PullRequestState::Closed { self.reopen } else { self.open_another }
     }
 }
 
 /// The action that leeward took on a pull request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: PullRequestAction
-pub enum Did {
+pub enum PullRequestAction {
     Created,
     Updated,
     Reopened,
@@ -110,18 +105,15 @@ pub enum Did {
     Nothing,
 }
 
-leeward_core::impl_as_str!(Did: Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none");
+leeward_core::impl_as_str!(PullRequestAction: Created "created", Updated "updated", Reopened "reopened", Closed "closed", Nothing "none");
 
 /// The result of opening, updating or closing a pull request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: PullRequestOutcome
-pub struct Kept {
+pub struct PullRequestOutcome {
     pub pull: PullRequest,
-    // RENAME: action
-    pub did: Did,
+    pub action: PullRequestAction,
     /// Failures to add labels or reviewers. The pull request exists regardless.
-    // RENAME: warnings
-    pub remarks: Vec<Failure>,
+    pub warnings: Vec<Failure>,
 }
 
 /// An existing comment.
@@ -134,17 +126,15 @@ pub(super) struct Comment {
 
 /// The number of comments that a run changed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-// RENAME: CommentCounts
-pub struct Commented {
+pub struct CommentCounts {
     pub created: usize,
     pub updated: usize,
     /// Surplus parts and duplicates.
     pub removed: usize,
 }
 
-impl Commented {
+impl CommentCounts {
     /// Summarizes the counts as the value of a CI step output.
-    // RENAME: as_str
     pub fn as_str(self) -> &'static str {
         match self {
             Self { created: 0, updated: 0, removed: 0 } => "none",

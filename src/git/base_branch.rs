@@ -11,8 +11,7 @@ use crate::model::url::without_user;
 
 /// The branch that merging a proposal updates.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: BaseBranch
-pub struct Trunk {
+pub struct BaseBranch {
     /// The branch name without the remote, or `None` if the base is not a branch.
     pub branch: Option<String>,
     /// Whether it is the remote's default branch, if that is known.
@@ -22,15 +21,14 @@ pub struct Trunk {
 }
 
 impl Repository {
-    // RENAME: base_branch
-    pub fn trunk(&self, base: &Base) -> anyhow::Result<Trunk> {
+    pub fn base_branch(&self, base: &Base) -> anyhow::Result<BaseBranch> {
         let remotes = self.remotes()?;
         let branch = self.branch_name(&base.name, &remotes).context("failed to read the branch of the base")?;
         let main_remote =
             if let [only] = &*remotes { Some(only) } else { remotes.iter().find(|name| *name == "origin") };
         let default = main_remote.map(|remote| self.default_branch(remote)).transpose()?.flatten();
         let is_default = branch.as_ref().zip(default).map(|(branch, default)| *branch == default);
-        Ok(Trunk { branch, is_default, addresses: remote_addresses(&self.raw)? })
+        Ok(BaseBranch { branch, is_default, addresses: remote_addresses(&self.raw)? })
     }
 
     /// Returns the plain branch name if `name` refers to a local or remote-tracking branch.

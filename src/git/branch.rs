@@ -12,7 +12,7 @@ use super::error::git_error;
 use super::hints;
 use super::open::Repository;
 use super::revision::Commit;
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::suggestion::{SuggestedCommand, quoted};
 
 /// Error context for a branch that another process locked or moved. The caller can try again.
@@ -69,8 +69,7 @@ impl Repository {
     }
 
     /// Returns `REMOTE/BRANCH` if only a remote-tracking branch points to `commit`, and otherwise `branch`.
-    // RENAME: branch_name_at
-    pub fn name_with(&self, branch: &str, commit: &Commit) -> anyhow::Result<String> {
+    pub fn branch_name_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<String> {
         if self.tip(&format!("refs/heads/{branch}"))? != Some(commit.oid()?) {
             for remote in self.remotes()? {
                 let name = format!("{remote}/{branch}");
@@ -201,8 +200,8 @@ impl Repository {
         match error.code() {
             ErrorCode::Locked => Err(self.locked_error(branch)),
             ErrorCode::Modified | ErrorCode::NotFound | ErrorCode::Exists => {
-                let failure =
-                    outside("somebody moved it in the meantime; nothing was overwritten").hint("run the command again");
+                let failure = external("somebody moved it in the meantime; nothing was overwritten")
+                    .hint("run the command again");
                 Err(failure).context(BranchContention(branch.to_owned()))
             }
             _ => Err(git_error(error)).with_context(|| format!("failed to move branch `{branch}`")),
@@ -212,7 +211,7 @@ impl Repository {
     /// Returns the error for a lock file, which belongs to a running process or was left by a crashed one.
     fn locked_error(&self, branch: &str) -> anyhow::Error {
         let lock = self.lock_path(branch);
-        let failure = outside(format!("branch `{branch}` is locked by `{}`", lock.display()));
+        let failure = external(format!("branch `{branch}` is locked by `{}`", lock.display()));
         anyhow::Error::new(failure.hint(format!("rm {}", quoted(&lock.to_string_lossy()))))
             .context(BranchContention(branch.to_owned()))
     }

@@ -25,27 +25,22 @@ const MAX_DELETION_SEARCH_DEPTH: usize = 2_000;
 
 /// Whether a change is in the base branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ChangeStatus
-pub enum Landing {
-    // RENAME: Merged
-    Stands {
+pub enum ChangeStatus {
+    Merged {
         /// The commit that made the change, if the available history identifies it.
         commit: Option<Commit>,
         /// The merge commit, unless the change was squashed, rebased or fast-forwarded.
         merge: Option<Commit>,
     },
     /// The change was merged, and this commit removed it.
-    // RENAME: Reverted
-    TakenOut(Commit),
+    Reverted(Commit),
     /// The available history never contained the change.
-    // RENAME: NeverMerged
-    Never,
+    NeverMerged,
 }
 
 /// A file that `commit` deleted from the base branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: DeletedFile
-pub struct Removed {
+pub struct DeletedFile {
     pub commit: Commit,
     pub path: String,
     /// The content before the deletion.
@@ -60,21 +55,20 @@ pub(super) struct FirstParentHistory {
     /// For each file, the indexes in `commits` of the commits that changed it.
     changes: HashMap<diff::TreePath, Vec<usize>>,
     /// Earlier results, keyed by the commit, whether the change is present, and the incident.
-    results: HashMap<(Oid, bool, String), Landing>,
+    results: HashMap<(Oid, bool, String), ChangeStatus>,
 }
 
 impl Repository {
     /// Finds out whether and how a change reached `base`.
     ///
     /// `contains_change` tests one version of `file`. `incident` identifies leeward's commit inside a merge.
-    // RENAME: change_status
-    pub fn landing(
+    pub fn change_status(
         &self,
         base: &Commit,
         file: &str,
         incident: &str,
         contains_change: &dyn Fn(&[u8]) -> bool,
-    ) -> anyhow::Result<Landing> {
+    ) -> anyhow::Result<ChangeStatus> {
         let history = &mut *self.cached_history(base)?;
         let is_present = self.commit_has_change(history.commits[0], file, contains_change)?;
         let mut change_index = 0;
@@ -134,8 +128,7 @@ impl Repository {
     }
 
     /// Returns whether a commit has leeward's trailer for `incident`.
-    // RENAME: is_incident_commit
-    pub fn is_leewards(&self, commit: &Commit, incident: &str) -> anyhow::Result<bool> {
+    pub fn is_incident_commit(&self, commit: &Commit, incident: &str) -> anyhow::Result<bool> {
         Ok(belongs_to_incident(&self.read_commit(commit.oid()?)?, incident))
     }
 
@@ -148,40 +141,45 @@ impl Repository {
     }
 
     /// Returns the result for a change that is in all of the searched commits, or in none.
-    fn describe_unchanged(&self, is_present: bool, history: &[Oid]) -> anyhow::Result<Landing> {
+    fn describe_unchanged(&self, is_present: bool, history: &[Oid]) -> anyhow::Result<ChangeStatus> {
         if !is_present {
-            return Ok(Landing::Never);
+            return Ok(ChangeStatus::NeverMerged);
         }
         let is_complete = !self.is_shallow() && history.len() <= MAX_SEARCH_DEPTH;
         let commit = match history.last() {
             Some(root) if is_complete => Some(Commit::from_raw(&self.read_commit(*root)?)),
             _ => None,
         };
-        Ok(Landing::Stands { commit, merge: None })
+        Ok(ChangeStatus::Merged { commit, merge: None })
     }
 
     /// Returns the result for commit `id`, which added the change if `is_present`, and otherwise removed it.
-    fn describe_transition(&self, is_present: bool, parent: Oid, id: Oid, incident: &str) -> anyhow::Result<Landing> {
+    fn describe_transition(
+        &self,
+        is_present: bool,
+        parent: Oid,
+        id: Oid,
+        incident: &str,
+    ) -> anyhow::Result<ChangeStatus> {
         let commit = self.read_commit(id)?;
         if !is_present {
-            return Ok(Landing::TakenOut(Commit::from_raw(&commit)));
+            return Ok(ChangeStatus::Reverted(Commit::from_raw(&commit)));
         }
         if commit.parent_count() < 2 {
-            return Ok(Landing::Stands { commit: Some(Commit::from_raw(&commit)), merge: None });
+            return Ok(ChangeStatus::Merged { commit: Some(Commit::from_raw(&commit)), merge: None });
         }
         let merge = Some(Commit::from_raw(&commit));
         for candidate in self.walk_commits(id, &[parent])? {
             let candidate = candidate?;
             if belongs_to_incident(&candidate, incident) {
-                return Ok(Landing::Stands { commit: Some(Commit::from_raw(&candidate)), merge });
+                return Ok(ChangeStatus::Merged { commit: Some(Commit::from_raw(&candidate)), merge });
             }
         }
-        Ok(Landing::Stands { commit: None, merge })
+        Ok(ChangeStatus::Merged { commit: None, merge })
     }
 
     /// Returns the files called `name` that were deleted from subfolders of the base since `since`, newest first.
-    // RENAME: deleted_files
-    pub fn removed(&self, base: &Commit, name: &str, since: Timestamp) -> anyhow::Result<Vec<Removed>> {
+    pub fn deleted_files(&self, base: &Commit, name: &str, since: Timestamp) -> anyhow::Result<Vec<DeletedFile>> {
         let mut found = Vec::new();
         let mut last = base.oid()?;
         for _ in 0..MAX_DELETION_SEARCH_DEPTH {
@@ -200,7 +198,7 @@ impl Repository {
                 let blob = self.raw.find_blob(deleted.id).map_err(git_error);
                 let bytes =
                     blob.with_context(|| format!("failed to read `{path}` of commit `{parent}`"))?.content().to_vec();
-                found.push(Removed { commit: Commit::from_raw(&commit), path, bytes });
+                found.push(DeletedFile { commit: Commit::from_raw(&commit), path, bytes });
             }
             last = parent;
         }
@@ -228,8 +226,7 @@ impl Repository {
     }
 
     /// Returns the newest commit of leeward for an incident in the history of a base.
-    // RENAME: latest_incident_commit
-    pub fn newest_ours(&self, base: &Commit, incident: &str) -> anyhow::Result<Option<Commit>> {
+    pub fn latest_incident_commit(&self, base: &Commit, incident: &str) -> anyhow::Result<Option<Commit>> {
         for commit in self.walk_commits(base.oid()?, &[])?.take(MAX_SEARCH_DEPTH) {
             let commit = commit?;
             if belongs_to_incident(&commit, incident) {

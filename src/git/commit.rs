@@ -10,7 +10,7 @@ use super::error::git_error;
 use super::history::{INCIDENT_TRAILER, has_incident_trailer};
 use super::identity::configured_identity;
 use super::open::Repository;
-use super::prepare::{Outcome, Prepared};
+use super::prepare::{BranchUpdate, PreparedCommit};
 use super::revision::Commit;
 use super::sign::Signing;
 
@@ -25,13 +25,13 @@ impl Repository {
     /// configured, if signing fails, or if an object cannot be written.
     pub fn commit(
         &self,
-        prepared: Prepared<'_>,
+        prepared: PreparedCommit<'_>,
         message: &str,
         now: jiff::Timestamp,
         signing: Signing,
     ) -> anyhow::Result<Commit> {
-        let Prepared { branch, expected, .. } = &prepared;
-        if let Outcome::AlreadyProposed(commit) = prepared.outcome {
+        let PreparedCommit { branch, expected, .. } = &prepared;
+        if let BranchUpdate::AlreadyProposed(commit) = prepared.outcome {
             return Ok(commit);
         }
         self.refuse_checked_out(branch)?;
@@ -50,7 +50,7 @@ impl Repository {
     }
 
     /// Fails if the commit differs from the base outside the allowed paths.
-    fn check_changed_paths(&self, prepared: &Prepared<'_>) -> anyhow::Result<()> {
+    fn check_changed_paths(&self, prepared: &PreparedCommit<'_>) -> anyhow::Result<()> {
         let diff = diff_trees(&self.raw, Some(prepared.base_tree), Some(prepared.tree.top))?;
         match diff.keys().find(|path| !prepared.allowed_paths.contains(*path)) {
             Some(path) => Err(anyhow!("internal error: the commit would change `{}`", path_text(path))),
@@ -60,7 +60,7 @@ impl Repository {
 
     fn write_commit(
         &self,
-        prepared: &Prepared<'_>,
+        prepared: &PreparedCommit<'_>,
         message: &str,
         now: jiff::Timestamp,
         signing: Signing,

@@ -9,14 +9,14 @@ use git2::{RepositoryInitOptions, Signature, Time};
 use super::open::Repository;
 
 impl Repository {
-    /// Creates a repository with one commit of `files` on `main`. `dir` must be empty; `author` is a name and an email.
+    /// Creates a repository with one commit of `files` on `main`, by the author `name`. `dir` must be empty.
     pub fn create(
         dir: &Path,
         files: &BTreeMap<&str, &str>,
-        author: (&str, &str),
+        name: &str,
+        email: &str,
         now: jiff::Timestamp,
     ) -> anyhow::Result<()> {
-        let (name, email) = author;
         let context = || format!("failed to create a repository in `{}`", dir.display());
         let repository = git2::Repository::init_opts(dir, RepositoryInitOptions::new().initial_head("main"))
             .with_context(context)?;

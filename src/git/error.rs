@@ -2,7 +2,7 @@
 //!
 //! Callers that expect an object to be absent match `NotFound` first. Every error that gets here is a failure.
 
-use crate::failure::{Failure, outside};
+use crate::failure::{Failure, external};
 use crate::suggestion::{SuggestedCommand, quoted};
 
 /// Returns an external failure with the message of libgit2, without its error class and code.
@@ -10,14 +10,14 @@ use crate::suggestion::{SuggestedCommand, quoted};
 pub(super) fn git_error(error: git2::Error) -> Failure {
     let message = error.message();
     if let Some((folder, reason)) = parse_unwritable_folder(message) {
-        return outside(format!("{reason}: cannot write to `{folder}`"))
+        return external(format!("{reason}: cannot write to `{folder}`"))
             .hint(format!("chmod -R u+w {}", quoted(folder)));
     }
     if let Some(id) = message.split_once("no match for id (").and_then(|(_, rest)| rest.split(')').next()) {
-        return outside(format!("object `{id}` is not in the repository"))
+        return external(format!("object `{id}` is not in the repository"))
             .hint(SuggestedCommand::git("fsck").switch("--full"));
     }
-    outside(normalize_message(message))
+    external(normalize_message(message))
 }
 
 /// Returns the folder and the reason if `message` reports a read-only folder.
@@ -48,10 +48,10 @@ mod tests {
         let failure = git_error(git2::Error::from_str(
             "failed to create temporary file '/r/.git/objects/tmp_1f': Permission denied",
         ));
-        assert_eq!(failure.fact, "permission denied: cannot write to `/r/.git/objects`");
+        assert_eq!(failure.message, "permission denied: cannot write to `/r/.git/objects`");
         assert_eq!(failure.hint_text().as_deref(), Some("chmod -R u+w /r/.git/objects"));
         let failure = git_error(git2::Error::from_str("object not found - no match for id (3f30d)"));
-        assert_eq!(failure.fact, "object `3f30d` is not in the repository");
+        assert_eq!(failure.message, "object `3f30d` is not in the repository");
     }
 
     #[test]

@@ -35,12 +35,13 @@ impl Remote<'_> {
     /// # Errors
     /// Refuses a revision that the remote does not have, because pushing the proposal would publish it too.
     /// Also fails if the default branch is unknown or `git` cannot be run.
-    // RENAME: fetch_proposal_base
-    pub fn start(&self, requested: Option<&str>) -> anyhow::Result<String> {
+    pub fn fetch_proposal_base(&self, requested: Option<&str>) -> anyhow::Result<String> {
         // `REMOTE/HEAD` means the default branch. A plain `HEAD` means the local checkout.
-        let requested = requested.filter(|requested| self.bare(requested) != "HEAD" || *requested == "HEAD");
-        let branch = requested.map(|requested| self.bare(requested)).filter(|branch| is_branch_name(branch));
-        let base_branch = self.freshen(branch)?;
+        let requested =
+            requested.filter(|requested| self.short_branch_name(requested) != "HEAD" || *requested == "HEAD");
+        let branch =
+            requested.map(|requested| self.short_branch_name(requested)).filter(|branch| is_branch_name(branch));
+        let base_branch = self.fetch_base_and_proposals(branch)?;
         let candidate = if requested.is_some() { branch } else { base_branch.as_deref() };
         if let Some(name) = candidate
             && self.repository.reference(&format!("refs/remotes/{}/{name}", self.name))?.is_some()
@@ -60,8 +61,7 @@ impl Remote<'_> {
     }
 
     /// Strips `refs/heads/`, `refs/remotes/` and the name of this remote from a branch name.
-    // RENAME: short_branch_name
-    pub fn bare<'a>(&self, name: &'a str) -> &'a str {
+    pub fn short_branch_name<'a>(&self, name: &'a str) -> &'a str {
         let name = name.strip_prefix("refs/heads/").or(name.strip_prefix("refs/remotes/")).unwrap_or(name);
         name.strip_prefix(&self.name).and_then(|rest| rest.strip_prefix('/')).unwrap_or(name)
     }
@@ -91,8 +91,7 @@ impl Remote<'_> {
     /// Fetches the base (`None` for the default branch) and all proposal branches, which identify the open incidents.
     ///
     /// Returns the name of the base branch if it is known. An unreachable remote is ignored: the push reports it later.
-    // RENAME: fetch_base_and_proposals
-    pub fn freshen(&self, base: Option<&str>) -> anyhow::Result<Option<String>> {
+    pub fn fetch_base_and_proposals(&self, base: Option<&str>) -> anyhow::Result<Option<String>> {
         let base = base.map(str::to_owned).or(self.repository.default_branch(&self.name)?);
         let listing = RemoteError::catch(self.fetch_changed(&self.name, &[base.as_deref()]))?;
         let Ok(RemoteRefs { head, .. }) = listing else { return Ok(base) };
@@ -106,8 +105,7 @@ impl Remote<'_> {
     }
 
     /// Returns whether the remote's branch still points to `commit`. Returns `false` if the remote is unreachable.
-    // RENAME: is_branch_at
-    pub fn is_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<bool> {
+    pub fn is_branch_at(&self, branch: &str, commit: &Commit) -> anyhow::Result<bool> {
         let name = format!("refs/heads/{branch}");
         let id = commit.oid()?;
         let listed = RemoteError::catch(self.list(&self.name, std::slice::from_ref(&name)))?;

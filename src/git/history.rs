@@ -68,8 +68,7 @@ impl Repository {
     }
 
     /// Returns whether `id` is `commit` or one of its ancestors. An invalid or unknown id gives `false`.
-    // RENAME: has_ancestor_id
-    pub fn has_below(&self, commit: &Commit, id: &str) -> anyhow::Result<bool> {
+    pub fn has_ancestor_id(&self, commit: &Commit, id: &str) -> anyhow::Result<bool> {
         match Oid::from_str(id) {
             Ok(id) if self.raw.find_commit(id).is_ok() => self.history_contains(commit.oid()?, id),
             _ => Ok(false),
@@ -77,8 +76,7 @@ impl Repository {
     }
 
     /// Returns the committer date.
-    // RENAME: commit_time
-    pub fn made_at(&self, commit: &Commit) -> anyhow::Result<Timestamp> {
+    pub fn commit_time(&self, commit: &Commit) -> anyhow::Result<Timestamp> {
         let seconds = self.read_commit(commit.oid()?)?.time().seconds();
         Timestamp::from_second(seconds).with_context(|| format!("failed to read the time of commit `{}`", commit.id))
     }

@@ -37,14 +37,12 @@ impl Repository {
     }
 
     /// Returns whether `dir` is inside a repository, even an unsupported one.
-    // RENAME: is_inside_repository
-    pub fn is_around(dir: &Path) -> bool {
+    pub fn is_inside_repository(dir: &Path) -> bool {
         git2::Repository::discover_path(dir, [""; 0]).is_ok()
     }
 
     /// Returns the work tree in which `git add` would pick up `file`, or `None` if it is ignored or outside any.
-    // RENAME: work_tree_that_would_add
-    pub fn taking(file: &Path) -> Option<PathBuf> {
+    pub fn work_tree_that_would_add(file: &Path) -> Option<PathBuf> {
         let file = std::path::absolute(file).ok()?;
         let folder = file.parent()?.canonicalize().ok()?;
         let git_folder = git2::Repository::discover_path(&folder, [""; 0]).ok()?;
@@ -79,8 +77,7 @@ impl Repository {
     }
 
     /// Opens a handle for reading trees on another thread. It shares the blob cache, but not a linked `HEAD`.
-    // RENAME: reopen_for_thread
-    pub fn twin(&self) -> anyhow::Result<Self> {
+    pub fn reopen_for_thread(&self) -> anyhow::Result<Self> {
         let line = RefCell::default();
         Ok(Self {
             raw: open_git_folder(self.raw.path())?,
@@ -105,8 +102,7 @@ impl Repository {
     }
 
     /// Returns whether a file of the work tree has changes that are not committed.
-    // RENAME: has_uncommitted_changes
-    pub fn is_changed(&self, path: &str) -> bool {
+    pub fn has_uncommitted_changes(&self, path: &str) -> bool {
         self.current().status_file(Path::new(path)).is_ok_and(|status| !status.is_empty())
     }
 
@@ -124,7 +120,7 @@ fn open_git_folder(dir: &Path) -> Result<git2::Repository, Failure> {
             hints::global_config().switch("--add").operand("safe.directory").operand(safe_directory(dir).display()),
         ),
         // Extensions and versions of the format that libgit2 does not know.
-        _ if error.message().starts_with("unsupported") => refused(git_error(error).fact),
+        _ if error.message().starts_with("unsupported") => refused(git_error(error).message),
         _ => git_error(error),
     })
 }

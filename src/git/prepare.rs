@@ -23,8 +23,7 @@ use crate::suggestion::{Hint, placeholder};
 
 /// The changes to commit.
 #[derive(Debug, Clone, Copy)]
-// RENAME: CommitRequest
-pub struct Draft<'a> {
+pub struct CommitRequest<'a> {
     /// The commit that the changes were made for.
     pub base: &'a Commit,
     /// The branch, `leeward/<incident>/<stage>`.
@@ -37,8 +36,7 @@ pub struct Draft<'a> {
 
 /// How the commit would update the branch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: BranchUpdate
-pub enum Outcome {
+pub enum BranchUpdate {
     /// No commit is needed: this branch tip or base commit already has the changes.
     AlreadyProposed(Commit),
     /// One commit on the base.
@@ -50,11 +48,10 @@ pub enum Outcome {
 }
 
 /// A commit whose content is known, but which has not been created yet.
-// RENAME: PreparedCommit
-pub struct Prepared<'repo> {
+pub struct PreparedCommit<'repo> {
     /// The files of the commit.
     pub(super) tree: Tree<'repo>,
-    pub(super) outcome: Outcome,
+    pub(super) outcome: BranchUpdate,
     pub(super) parents: Vec<Oid>,
     pub(super) branch: String,
     pub(super) incident: String,
@@ -67,25 +64,24 @@ pub struct Prepared<'repo> {
     pub(super) allowed_paths: BTreeSet<TreePath>,
 }
 
-impl Prepared<'_> {
+impl PreparedCommit<'_> {
     /// Returns the files that the commit would have.
     pub fn files(&self) -> &dyn Files {
         &self.tree
     }
 
     /// Returns whether the files include changes that users made on the branch.
-    // RENAME: has_user_changes
-    pub fn is_shared(&self) -> bool {
+    pub fn has_user_changes(&self) -> bool {
         self.has_user_changes
     }
 
-    pub fn outcome(&self) -> &Outcome {
+    pub fn outcome(&self) -> &BranchUpdate {
         &self.outcome
     }
 }
 
 struct CommitPlan {
-    outcome: Outcome,
+    outcome: BranchUpdate,
     parents: Vec<Oid>,
     tree: Oid,
     user_changes: TreeChanges,
@@ -97,7 +93,7 @@ impl Repository {
     /// # Errors
     /// Refuses a branch that leeward did not create, is checked out or has diverged. Also refuses to overwrite the
     /// edits of users, and to write through symbolic links or into submodules.
-    pub fn prepare(&self, draft: &Draft<'_>) -> anyhow::Result<Prepared<'_>> {
+    pub fn prepare(&self, draft: &CommitRequest<'_>) -> anyhow::Result<PreparedCommit<'_>> {
         self.prepare_with(draft, |base, changes| {
             let BranchHeads { local, unmerged } = self.branch_heads(draft.branch, base.id())?;
             let plan = match unmerged {
@@ -112,8 +108,7 @@ impl Repository {
     ///
     /// # Errors
     /// Refuses a local branch with commits of users, because resetting it would lose them.
-    // RENAME: prepare_on_base
-    pub fn prepare_fresh(&self, draft: &Draft<'_>) -> anyhow::Result<Prepared<'_>> {
+    pub fn prepare_on_base(&self, draft: &CommitRequest<'_>) -> anyhow::Result<PreparedCommit<'_>> {
         self.prepare_with(draft, |base, changes| {
             let local = self.tip(&format!("refs/heads/{}", draft.branch))?;
             if let Some(tip) = local
@@ -129,17 +124,17 @@ impl Repository {
     /// Runs the steps that both kinds of commit share. `plan` also returns the current tip of the local branch.
     fn prepare_with(
         &self,
-        draft: &Draft<'_>,
+        draft: &CommitRequest<'_>,
         plan: impl FnOnce(&git2::Commit<'_>, &TreeChanges) -> anyhow::Result<(CommitPlan, Option<Oid>)>,
-    ) -> anyhow::Result<Prepared<'_>> {
+    ) -> anyhow::Result<PreparedCommit<'_>> {
         self.refuse_invalid_branch(draft.branch)?;
         let base = self.read_commit(draft.base.oid()?)?;
         let changes = self.write_blobs(&Tree::new(&self.raw, base.tree_id()), draft.changes)?;
         let (plan, expected) = plan(&base, &changes)?;
-        if !matches!(plan.outcome, Outcome::AlreadyProposed(_)) {
+        if !matches!(plan.outcome, BranchUpdate::AlreadyProposed(_)) {
             self.refuse_checked_out(draft.branch)?;
         }
-        Ok(Prepared {
+        Ok(PreparedCommit {
             tree: Tree::new(&self.raw, plan.tree),
             outcome: plan.outcome,
             parents: plan.parents,
@@ -157,13 +152,13 @@ impl Repository {
         if tree == base.tree_id() {
             return Ok(already_proposed(base));
         }
-        Ok(CommitPlan { outcome: Outcome::New, parents: vec![base.id()], tree, user_changes: TreeChanges::new() })
+        Ok(CommitPlan { outcome: BranchUpdate::New, parents: vec![base.id()], tree, user_changes: TreeChanges::new() })
     }
 
     /// Plans a commit on top of `tip`, the tip of an existing proposal branch.
     fn plan_on_branch(
         &self,
-        draft: &Draft<'_>,
+        draft: &CommitRequest<'_>,
         base: &git2::Commit<'_>,
         tip: &git2::Commit<'_>,
         changes: &TreeChanges,
@@ -225,14 +220,14 @@ impl Repository {
         let all_changes = changes.iter().chain(&user_changes).map(|(path, item)| (path.clone(), *item)).collect();
         let tree = self.write_tree(trees.base, &all_changes)?;
         if !self.history_contains(tip.id(), base.id())? {
-            let outcome = Outcome::Merge { tip: Commit::from_raw(tip), base: Commit::from_raw(base) };
+            let outcome = BranchUpdate::Merge { tip: Commit::from_raw(tip), base: Commit::from_raw(base) };
             return Ok(CommitPlan { outcome, parents: vec![tip.id(), base.id()], tree, user_changes });
         }
         if tree == tip.tree_id() {
             return Ok(CommitPlan { user_changes, ..already_proposed(tip) });
         }
         Ok(CommitPlan {
-            outcome: Outcome::FastForward { tip: Commit::from_raw(tip) },
+            outcome: BranchUpdate::FastForward { tip: Commit::from_raw(tip) },
             parents: vec![tip.id()],
             tree,
             user_changes,
@@ -274,7 +269,7 @@ impl Repository {
         Ok(false)
     }
 
-    fn unrelated_history_error(&self, draft: &Draft<'_>) -> anyhow::Error {
+    fn unrelated_history_error(&self, draft: &CommitRequest<'_>) -> anyhow::Error {
         if self.raw.is_shallow() {
             let message =
                 format!("this shallow clone does not have the commit where branch `{}` left the base", draft.branch);
@@ -286,18 +281,18 @@ impl Repository {
     }
 }
 
-fn foreign_branch_error(draft: &Draft<'_>) -> Failure {
+fn foreign_branch_error(draft: &CommitRequest<'_>) -> Failure {
     let message = format!("branch `{}` exists, but has no commit from leeward", draft.branch);
     refused(message).hint(hints::rename_branch(draft.branch))
 }
 
 /// Returns the error for a branch that was proposed for another base. Updating it would mix the two bases.
-fn other_base_error(draft: &Draft<'_>) -> Failure {
+fn other_base_error(draft: &CommitRequest<'_>) -> Failure {
     refused(format!("branch `{}` starts from a commit that the base does not have", draft.branch))
         .hint(Hint::flag("--incident", placeholder("ID")))
 }
 
 fn already_proposed(commit: &git2::Commit<'_>) -> CommitPlan {
-    let outcome = Outcome::AlreadyProposed(Commit::from_raw(commit));
+    let outcome = BranchUpdate::AlreadyProposed(Commit::from_raw(commit));
     CommitPlan { outcome, parents: Vec::new(), tree: commit.tree_id(), user_changes: TreeChanges::new() }
 }

@@ -14,8 +14,8 @@ use anyhow::Context as _;
 
 use super::config::{GitConfig, env_variable};
 use super::open::Repository;
-use crate::failure::outside;
-use crate::process::{End, Ended, run};
+use crate::failure::external;
+use crate::process::{ExitReason, ProcessOutput, run};
 
 /// The oldest major and minor version that has all the options in use.
 const MIN_VERSION: (u32, u32) = (2, 31);
@@ -66,7 +66,7 @@ impl GitProgram {
             .map(|folder| folder.join(format!("git{}", env::consts::EXE_SUFFIX)))
             .find(|path| path.is_file());
         let hint = "install git 2.31 or newer";
-        let Some(path) = found else { return Err(outside("program `git` is not in PATH").hint(hint).into()) };
+        let Some(path) = found else { return Err(external("program `git` is not in PATH").hint(hint).into()) };
         let program = Self {
             path,
             search_path: env::join_paths(&folders).unwrap_or_default(),
@@ -78,7 +78,7 @@ impl GitProgram {
         let version_text = program.run_local(&["version"])?;
         match parse_version(&version_text) {
             Some(version) if version < MIN_VERSION => {
-                Err(outside(format!("`{}` is too old", version_text.trim())).hint(hint).into())
+                Err(external(format!("`{}` is too old", version_text.trim())).hint(hint).into())
             }
             _ => Ok(program),
         }
@@ -97,20 +97,20 @@ impl GitProgram {
     /// Runs a command that does not use the network, and returns its stdout.
     pub(super) fn run_local(&self, args: &[&str]) -> anyhow::Result<String> {
         let result = self.run_without_prompts(args, LOCAL_TIMEOUT)?;
-        if result.end == End::Success {
-            return Ok(result.output);
+        if result.exit == ExitReason::Success {
+            return Ok(result.stdout);
         }
-        let reason = result.errors.lines().next().unwrap_or("it gave no reason").to_owned();
-        Err(outside(reason.trim_start_matches("error: ").trim_start_matches("fatal: ")))
+        let reason = result.stderr.lines().next().unwrap_or("it gave no reason").to_owned();
+        Err(external(reason.trim_start_matches("error: ").trim_start_matches("fatal: ")))
             .with_context(|| format!("failed to run `git {}`", args.join(" ")))
     }
 
     /// Runs a command that uses the network. The caller checks the exit status.
-    pub(super) fn run_remote(&self, args: &[&str]) -> anyhow::Result<Ended> {
+    pub(super) fn run_remote(&self, args: &[&str]) -> anyhow::Result<ProcessOutput> {
         self.run_without_prompts(args, self.timeout)
     }
 
-    fn run_without_prompts(&self, args: &[&str], timeout: Duration) -> anyhow::Result<Ended> {
+    fn run_without_prompts(&self, args: &[&str], timeout: Duration) -> anyhow::Result<ProcessOutput> {
         let _call = tracing::info_span!("git", args = %args.join(" "));
         let mut command = self.command(args);
         command.envs(self.variables.iter().map(|(name, value)| (name, value)));

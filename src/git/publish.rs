@@ -9,32 +9,28 @@ use std::thread::sleep;
 use super::backoff::retry_delay;
 use super::branch::BranchContention;
 use super::hints;
-use super::push::{Attempt, Push};
+use super::push::{Attempt, PushOutcome};
 use super::remote::{Remote, RemoteError};
 use super::revision::Commit;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The default number of attempts for a push that loses a race.
-// RENAME: PUSH_ATTEMPTS
-pub const TRIES: u32 = 5;
+pub const PUSH_ATTEMPTS: u32 = 5;
 
 #[derive(Debug, Clone, Copy)]
-// RENAME: PushDestination
-pub struct Destination<'a> {
+pub struct PushDestination<'a> {
     /// The remote branch to update: a proposal branch, or the target of a push without a pull request.
     pub branch: &'a str,
     /// The branch of the remote that the proposal starts from; `None` for the remote's default.
     pub base: Option<&'a str>,
     /// The maximum number of attempts.
-    // RENAME: max_attempts
-    pub tries: u32,
+    pub max_attempts: u32,
 }
 
 /// The commit that one attempt tries to push.
 #[derive(Debug, Clone)]
-// RENAME: PushCandidate
-pub struct Offer {
+pub struct PushCandidate {
     pub commit: Commit,
     /// The named inputs of the plan, which must be the same in every attempt.
     pub inputs: BTreeMap<String, String>,
@@ -45,9 +41,8 @@ pub struct Offer {
 pub struct Publication {
     /// The commit, which exists locally even if the push failed.
     pub commit: Commit,
-    pub push: Push,
-    // RENAME: attempts
-    pub rounds: u32,
+    pub push: PushOutcome,
+    pub attempts: u32,
     /// The error to report, or `None` if the remote has the commit.
     pub failure: Option<Failure>,
 }
@@ -63,15 +58,15 @@ impl Remote<'_> {
     /// fast-forward, and a proposal branch on an empty remote, where it would become the default branch.
     pub fn publish(
         &self,
-        destination: &Destination<'_>,
-        mut create_commit: impl FnMut(u32) -> anyhow::Result<Option<Offer>>,
+        destination: &PushDestination<'_>,
+        mut create_commit: impl FnMut(u32) -> anyhow::Result<Option<PushCandidate>>,
     ) -> anyhow::Result<Option<Publication>> {
         for branch in [Some(destination.branch), destination.base].into_iter().flatten() {
             check_branch_name(branch)?;
         }
         let mut first_inputs: Option<BTreeMap<String, String>> = None;
         let mut last = None;
-        let max_attempts = destination.tries.max(1);
+        let max_attempts = destination.max_attempts.max(1);
         for attempt in 0..max_attempts {
             let _wait = (attempt > 0).then(|| tracing::info_span!("wait before the next push"));
             sleep(retry_delay(attempt));
@@ -91,7 +86,7 @@ impl Remote<'_> {
             }
             first_inputs = first_inputs.or(Some(candidate.inputs));
             let push = match fetched {
-                Err(error) => Push::from_error(error),
+                Err(error) => PushOutcome::from_error(error),
                 Ok(fetched) if fetched.is_empty && destination.branch.starts_with("leeward/") => {
                     return Err(self.empty_remote_error().into());
                 }
@@ -103,7 +98,7 @@ impl Remote<'_> {
                     max_attempts,
                 )?,
             };
-            let is_race = matches!(push, Push::Moved { .. });
+            let is_race = matches!(push, PushOutcome::Moved { .. });
             last = Some((candidate.commit, push, attempt + 1));
             if !is_race {
                 break;
@@ -120,14 +115,14 @@ impl Remote<'_> {
         tip: Option<git2::Oid>,
         attempt: u32,
         max_attempts: u32,
-    ) -> anyhow::Result<Push> {
+    ) -> anyhow::Result<PushOutcome> {
         let id = commit.oid()?;
         let attempt_kind = if attempt + 1 < max_attempts { Attempt::WillRetry } else { Attempt::Last };
         match tip {
             Some(tip) if !self.repository.history_contains(id, tip)? => {
                 if attempt == 0 {
                     // The branch may have moved between reading it and making the commit.
-                    return Ok(Push::Moved { to: None });
+                    return Ok(PushOutcome::Moved { to: None });
                 }
                 let message =
                     format!("branch `{branch}` on `{}` has commits that the proposal does not include", self.name);
@@ -142,20 +137,20 @@ impl Remote<'_> {
         &self,
         branch: &str,
         commit: Commit,
-        mut push: Push,
+        mut push: PushOutcome,
         attempts: u32,
     ) -> anyhow::Result<Publication> {
-        if push.is_there() {
+        if push.is_success() {
             self.repository.update_tracking_ref(&self.tracking_ref(&self.push_remote, branch), commit.oid()?)?;
             if branch.starts_with("leeward/") {
                 self.repository.sync_local_branch(branch, commit.oid()?)?;
             }
         }
-        if let Push::Moved { to } = &mut push {
+        if let PushOutcome::Moved { to } = &mut push {
             *to = RemoteError::catch(self.tip(branch))?.ok().flatten().map(|id| id.to_string());
         }
         let failure = self.push_failure(&push, branch, &commit);
-        Ok(Publication { commit, push, rounds: attempts, failure })
+        Ok(Publication { commit, push, attempts, failure })
     }
 
     fn empty_remote_error(&self) -> Failure {

@@ -10,16 +10,15 @@ use git2::Oid;
 
 use super::backoff::retry_delay;
 use super::porcelain::{RefStatus, parse_ref_status};
-use super::rejection::{Bar, is_race};
+use super::rejection::{PushRejection, is_race};
 use super::remote::{Remote, RemoteError, RemoteErrorKind};
 use super::revision::Commit;
-use crate::failure::{Failure, outside};
+use crate::failure::{Failure, external};
 use crate::suggestion::SuggestedCommand;
 
 /// The result of a push. `messages` holds the redacted output of Git and the server.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: PushOutcome
-pub enum Push {
+pub enum PushOutcome {
     Pushed,
     /// The remote branch was already in the requested state.
     AlreadyThere,
@@ -30,8 +29,7 @@ pub enum Push {
     },
     /// The remote rejected the push.
     Refused {
-        // RENAME: reason
-        bar: Bar,
+        reason: PushRejection,
         messages: Vec<String>,
     },
     /// The remote did not respond and does not have the commit.
@@ -43,8 +41,7 @@ pub enum Push {
         messages: Vec<String>,
     },
     /// The connection ended after the commit was sent, and the remote could not be read again.
-    // RENAME: Unconfirmed
-    Unclear {
+    Unconfirmed {
         messages: Vec<String>,
     },
 }
@@ -65,9 +62,9 @@ impl Remote<'_> {
         branch: &str,
         expected: Option<Oid>,
         attempt_kind: Attempt,
-    ) -> anyhow::Result<Push> {
+    ) -> anyhow::Result<PushOutcome> {
         if expected == commit {
-            return Ok(Push::AlreadyThere);
+            return Ok(PushOutcome::AlreadyThere);
         }
         if let (Some(commit), Some(expected)) = (commit, expected) {
             anyhow::ensure!(
@@ -88,19 +85,19 @@ impl Remote<'_> {
             &self.push_remote,
             &refspec,
         ])?;
-        Ok(match parse_ref_status(&result.output, &name) {
-            RefStatus::Updated => Push::Pushed,
-            RefStatus::UpToDate => Push::AlreadyThere,
+        Ok(match parse_ref_status(&result.stdout, &name) {
+            RefStatus::Updated => PushOutcome::Pushed,
+            RefStatus::UpToDate => PushOutcome::AlreadyThere,
             RefStatus::Rejected(reason) => {
-                let mut messages = self.redacted_lines(&server_lines(&result.errors));
+                let mut messages = self.redacted_lines(&server_lines(&result.stderr));
                 messages.extend(self.redacted_lines(&reason));
                 let is_race = is_race(&reason, &messages);
                 if is_race
                     && (attempt_kind == Attempt::WillRetry || RemoteError::catch(self.tip(branch))? != Ok(expected))
                 {
-                    return Ok(Push::Moved { to: None });
+                    return Ok(PushOutcome::Moved { to: None });
                 }
-                Push::Refused { bar: Bar::from_messages(&reason, &messages), messages }
+                PushOutcome::Refused { reason: PushRejection::from_messages(&reason, &messages), messages }
             }
             RefStatus::Unknown => {
                 self.check_unconfirmed_push(commit, branch, expected, self.classify_error(&result))?
@@ -115,21 +112,21 @@ impl Remote<'_> {
         branch: &str,
         expected: Option<Oid>,
         error: RemoteError,
-    ) -> anyhow::Result<Push> {
+    ) -> anyhow::Result<PushOutcome> {
         if matches!(error.kind, RemoteErrorKind::Denied | RemoteErrorKind::Missing | RemoteErrorKind::Down) {
-            return Ok(Push::from_error(error));
+            return Ok(PushOutcome::from_error(error));
         }
         sleep(retry_delay(1));
         Ok(match RemoteError::catch(self.tip(branch))? {
-            Ok(tip) if tip == commit => Push::Pushed,
-            Ok(tip) if tip == expected => Push::from_error(error),
-            Ok(_) => Push::Moved { to: None },
-            Err(read_error) => Push::Unclear { messages: [error.messages, read_error.messages].concat() },
+            Ok(tip) if tip == commit => PushOutcome::Pushed,
+            Ok(tip) if tip == expected => PushOutcome::from_error(error),
+            Ok(_) => PushOutcome::Moved { to: None },
+            Err(read_error) => PushOutcome::Unconfirmed { messages: [error.messages, read_error.messages].concat() },
         })
     }
 }
 
-impl Push {
+impl PushOutcome {
     /// Returns the result for a remote that failed before it received the commit.
     pub(super) fn from_error(error: RemoteError) -> Self {
         match error.kind {
@@ -139,15 +136,14 @@ impl Push {
     }
 
     /// Returns whether the remote has the commit.
-    // RENAME: is_success
-    pub fn is_there(&self) -> bool {
+    pub fn is_success(&self) -> bool {
         matches!(self, Self::Pushed | Self::AlreadyThere)
     }
 }
 
 impl Remote<'_> {
     /// Returns the error to report for a push, or `None` if it succeeded.
-    pub(super) fn push_failure(&self, push: &Push, branch: &str, commit: &Commit) -> Option<Failure> {
+    pub(super) fn push_failure(&self, push: &PushOutcome, branch: &str, commit: &Commit) -> Option<Failure> {
         let remote = &self.name;
 
         // Collecting the components removes the trailing slash.
@@ -155,25 +151,25 @@ impl Remote<'_> {
         let git = |subcommand| SuggestedCommand::git(subcommand).in_repository(&folder, None).operand(remote);
         let manual_push = git("push").operand(format!("{}:refs/heads/{branch}", commit.id));
         Some(match push {
-            Push::Pushed | Push::AlreadyThere => return None,
-            Push::Moved { to } => {
+            PushOutcome::Pushed | PushOutcome::AlreadyThere => return None,
+            PushOutcome::Moved { to } => {
                 let now = to.as_ref().map(|to| format!(" (now at `{to:.7}`)")).unwrap_or_default();
                 let message = format!("gave up: `{branch}` on `{remote}` kept changing{now}; nothing was overwritten");
-                outside(message).hint("run the command again")
+                external(message).hint("run the command again")
             }
-            Push::Refused { bar: reason, messages } => {
+            PushOutcome::Refused { reason, messages } => {
                 let message = format!("`{remote}` rejected branch `{branch}`: {}", join_messages(messages));
-                outside(message).hint(reason.hint(branch).unwrap_or_else(|| manual_push.into()))
+                external(message).hint(reason.hint(branch).unwrap_or_else(|| manual_push.into()))
             }
-            Push::Unreachable { messages } => outside(format!(
+            PushOutcome::Unreachable { messages } => external(format!(
                 "cannot reach `{remote}`, so the commit is only in this repository: {}",
                 join_messages(messages)
             ))
             .hint(manual_push),
-            Push::AuthFailed { messages } => {
-                outside(format!("authentication to `{remote}` failed: {}", join_messages(messages))).hint(manual_push)
+            PushOutcome::AuthFailed { messages } => {
+                external(format!("authentication to `{remote}` failed: {}", join_messages(messages))).hint(manual_push)
             }
-            Push::Unclear { messages } => outside(format!(
+            PushOutcome::Unconfirmed { messages } => external(format!(
                 "whether `{remote}` accepted branch `{branch}` is not known: {}",
                 join_messages(messages)
             ))

@@ -7,8 +7,7 @@ use crate::suggestion::{Arguments, Hint, SuggestedCommand, placeholder};
 
 /// The reason why a server rejected a push.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: PushRejection
-pub enum Bar {
+pub enum PushRejection {
     /// The branch is protected.
     Protected,
     /// Commits must be signed.
@@ -16,18 +15,15 @@ pub enum Bar {
     /// The author or the committer is not accepted.
     Author,
     /// The name of the branch is not accepted.
-    // RENAME: BranchName
-    Name,
+    BranchName,
     /// This user may not push here.
-    // RENAME: Permission
-    Rights,
+    Permission,
     /// A size limit or a quota is exceeded.
     Size,
     /// The server does not accept pushes from shallow clones.
     Shallow,
     /// The reason is not recognized. The user still sees the server's message.
-    // RENAME: Other
-    Rule,
+    Other,
 }
 
 /// Phrases that indicate a concurrent update of the branch.
@@ -45,19 +41,22 @@ const RACE_PHRASES: &[&str] = &[
     "unable to lock",
 ];
 /// The phrases that forges use for each reason, in the format of [`classify`].
-const REJECTION_PHRASES: [(Bar, &str); 9] = [
-    (Bar::Shallow, "shallow update not allowed"),
-    (Bar::Unsigned, "verified signature|must be signed|commits must have verified|unsigned commit|not signed"),
-    (Bar::Author, "gh007|author's email|committer's email|author email|committer email|committer is not"),
-    (Bar::Author, "is not a member of team"),
-    (Bar::Name, "exists; cannot create|does not follow the pattern|branch name"),
-    (Bar::Protected, "gh006|tf402455|protected branch|is protected|protected_branch|branch restrictions"),
+const REJECTION_PHRASES: [(PushRejection, &str); 9] = [
+    (PushRejection::Shallow, "shallow update not allowed"),
     (
-        Bar::Protected,
+        PushRejection::Unsigned,
+        "verified signature|must be signed|commits must have verified|unsigned commit|not signed",
+    ),
+    (PushRejection::Author, "gh007|author's email|committer's email|author email|committer email|committer is not"),
+    (PushRejection::Author, "is not a member of team"),
+    (PushRejection::BranchName, "exists; cannot create|does not follow the pattern|branch name"),
+    (PushRejection::Protected, "gh006|tf402455|protected branch|is protected|protected_branch|branch restrictions"),
+    (
+        PushRejection::Protected,
         "through pull requests|through a pull request|must use a pull request|changes must be made through",
     ),
-    (Bar::Rights, "tf401027|genericcontribute|not allowed to push|permission denied|read-only|archived"),
-    (Bar::Size, "gh001|quota|size limit|file size|exceeds|exceeded|no space left"),
+    (PushRejection::Permission, "tf401027|genericcontribute|not allowed to push|permission denied|read-only|archived"),
+    (PushRejection::Size, "gh001|quota|size limit|file size|exceeds|exceeded|no space left"),
 ];
 /// Marks a permanent conflict between branch names, which Git reports together with a phrase for a race.
 const NAME_CONFLICT: &str = "exists; cannot create";
@@ -75,10 +74,10 @@ pub(super) fn classify<T: Copy>(text: &str, rows: &[(T, &str)]) -> Option<T> {
     rows.iter().find(|(_, phrases)| occurs(phrases)).map(|(category, _)| *category)
 }
 
-impl Bar {
+impl PushRejection {
     pub(super) fn from_messages(reason: &str, messages: &[String]) -> Self {
         let text = format!("{reason}\n{}", messages.join("\n")).to_lowercase();
-        classify(&text, &REJECTION_PHRASES).unwrap_or(Self::Rule)
+        classify(&text, &REJECTION_PHRASES).unwrap_or(Self::Other)
     }
 
     /// Returns a flag or a command that avoids the rejection, or `None` if it has to be fixed on the server.
@@ -87,13 +86,13 @@ impl Bar {
             Self::Protected if !branch.starts_with("leeward/") => {
                 Some(Arguments::new().switch("--push").switch("--pr").into())
             }
-            Self::Protected | Self::Name => Some(hints::choose_target_branch()),
+            Self::Protected | Self::BranchName => Some(hints::choose_target_branch()),
             Self::Unsigned => Some(Hint::switch("--sign")),
             Self::Author => {
                 Some(SuggestedCommand::git("config").operand("user.email").operand(placeholder("ADDRESS")).into())
             }
             Self::Shallow => Some(hints::fetch_full_history()),
-            Self::Rights | Self::Size | Self::Rule => None,
+            Self::Permission | Self::Size | Self::Other => None,
         }
     }
 }
@@ -105,30 +104,40 @@ mod tests {
     #[test]
     fn classifies_the_rejections_of_each_forge() {
         for (message, expected) in [
-            ("error: GH006: Protected branch update failed for refs/heads/main.", Bar::Protected),
+            ("error: GH006: Protected branch update failed for refs/heads/main.", PushRejection::Protected),
             (
                 "error: GH013: Repository rule violations found\nChanges must be made through a pull request.",
-                Bar::Protected,
+                PushRejection::Protected,
             ),
-            ("GitLab: You are not allowed to push code to protected branches on this project.", Bar::Protected),
-            ("Gitea: Not allowed to push to protected branch main", Bar::Protected),
-            ("error: branch is protected from push", Bar::Protected),
-            ("Branch refs/heads/main can only be modified through pull requests.", Bar::Protected),
-            ("TF402455: Pushes to this branch are not permitted; you must use a pull request", Bar::Protected),
-            ("TF401027: You need the Git 'GenericContribute' permission", Bar::Rights),
-            ("GitLab: You are not allowed to push code to this project.", Bar::Rights),
-            ("Commits must have verified signatures.", Bar::Unsigned),
-            ("GitLab: Commit must be signed with a GPG key", Bar::Unsigned),
-            ("error: GH007: Your push would publish a private email address.", Bar::Author),
-            ("GitLab: Committer's email 'a@b' does not follow the pattern '@c$'", Bar::Author),
-            ("GitLab: Branch name 'leeward/a/b' does not follow the pattern '^x'", Bar::Name),
-            ("error: GH001: Large files detected.", Bar::Size),
-            ("remote: Gitea: quota exceeded", Bar::Size),
-            ("the moon is in the wrong house", Bar::Rule),
+            (
+                "GitLab: You are not allowed to push code to protected branches on this project.",
+                PushRejection::Protected,
+            ),
+            ("Gitea: Not allowed to push to protected branch main", PushRejection::Protected),
+            ("error: branch is protected from push", PushRejection::Protected),
+            ("Branch refs/heads/main can only be modified through pull requests.", PushRejection::Protected),
+            (
+                "TF402455: Pushes to this branch are not permitted; you must use a pull request",
+                PushRejection::Protected,
+            ),
+            ("TF401027: You need the Git 'GenericContribute' permission", PushRejection::Permission),
+            ("GitLab: You are not allowed to push code to this project.", PushRejection::Permission),
+            ("Commits must have verified signatures.", PushRejection::Unsigned),
+            ("GitLab: Commit must be signed with a GPG key", PushRejection::Unsigned),
+            ("error: GH007: Your push would publish a private email address.", PushRejection::Author),
+            ("GitLab: Committer's email 'a@b' does not follow the pattern '@c$'", PushRejection::Author),
+            ("GitLab: Branch name 'leeward/a/b' does not follow the pattern '^x'", PushRejection::BranchName),
+            ("error: GH001: Large files detected.", PushRejection::Size),
+            ("remote: Gitea: quota exceeded", PushRejection::Size),
+            ("the moon is in the wrong house", PushRejection::Other),
         ] {
-            assert_eq!(Bar::from_messages("pre-receive hook declined", &[message.to_owned()]), expected, "{message}");
+            assert_eq!(
+                PushRejection::from_messages("pre-receive hook declined", &[message.to_owned()]),
+                expected,
+                "{message}"
+            );
         }
-        assert_eq!(Bar::from_messages("shallow update not allowed", &[]), Bar::Shallow);
+        assert_eq!(PushRejection::from_messages("shallow update not allowed", &[]), PushRejection::Shallow);
     }
 
     #[test]

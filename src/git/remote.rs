@@ -13,10 +13,10 @@ use super::open::Repository;
 use super::program::GitProgram;
 use super::rejection::classify;
 use crate::failure::{Failure, refused};
-use crate::model::name::nearest;
-use crate::model::percent::decoded;
+use crate::model::name::closest_name;
+use crate::model::percent::percent_decode;
 use crate::model::url::without_user;
-use crate::process::{End, Ended};
+use crate::process::{ExitReason, ProcessOutput};
 use crate::redact::{FORGE_TOKENS, Redactor};
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
@@ -99,8 +99,7 @@ impl Repository {
     /// # Errors
     /// Refuses an unknown name, an ambiguous default, and a remote with several push URLs.
     /// Fails if the `git` program is missing or too old.
-    // RENAME: open_remote
-    pub fn remote_for(&self, name: Option<&str>, timeout: Duration) -> anyhow::Result<Remote<'_>> {
+    pub fn open_remote(&self, name: Option<&str>, timeout: Duration) -> anyhow::Result<Remote<'_>> {
         let name = self.remote_name(name).context("failed to choose the remote")?;
         let mut program = GitProgram::find(self, timeout)?;
         let context = || format!("failed to read the address of remote `{name}`");
@@ -143,12 +142,14 @@ impl Repository {
                 return Ok(name.to_owned());
             }
             let message = format!("there is no remote `{}`", name.escape_debug());
-            return Err(match nearest(name, names.iter().map(String::as_str)).or(names.first().map(String::as_str)) {
-                Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
-                None => refused(message)
-                    .hint(SuggestedCommand::git("remote").operand("add").operand(name).operand(placeholder("URL"))),
-            }
-            .into());
+            return Err(
+                match closest_name(name, names.iter().map(String::as_str)).or(names.first().map(String::as_str)) {
+                    Some(nearest) => refused(message).hint(Hint::flag("--remote", nearest)),
+                    None => refused(message)
+                        .hint(SuggestedCommand::git("remote").operand("add").operand(name).operand(placeholder("URL"))),
+                }
+                .into(),
+            );
         }
         let hint = || match names.first() {
             Some(first) => Hint::flag("--remote", first),
@@ -188,7 +189,7 @@ impl Remote<'_> {
     /// Runs a Git command that reads from the remote, and returns its stdout.
     pub(super) fn query(&self, args: &[&str]) -> anyhow::Result<String> {
         let result = self.program.run_remote(args)?;
-        if result.end == End::Success { Ok(result.output) } else { Err(self.classify_error(&result).into()) }
+        if result.exit == ExitReason::Success { Ok(result.stdout) } else { Err(self.classify_error(&result).into()) }
     }
 
     /// Lists `HEAD` and the references with these full names.
@@ -220,13 +221,13 @@ impl Remote<'_> {
         Ok(refs.into_iter().find(|(refs, _)| *refs == name).map(|(_, id)| id))
     }
 
-    pub(super) fn classify_error(&self, result: &Ended) -> RemoteError {
-        let mut messages = self.redacted_lines(&result.errors);
-        if result.end == End::TimeOver {
+    pub(super) fn classify_error(&self, result: &ProcessOutput) -> RemoteError {
+        let mut messages = self.redacted_lines(&result.stderr);
+        if result.exit == ExitReason::TimedOut {
             messages.push(format!("no answer within {} s", self.program.timeout.as_secs_f32()));
             return RemoteError { kind: RemoteErrorKind::TimedOut, messages };
         }
-        let text = result.errors.to_lowercase();
+        let text = result.stderr.to_lowercase();
         RemoteError { kind: classify(&text, &ERROR_PHRASES).unwrap_or(RemoteErrorKind::Broken), messages }
     }
 
@@ -238,7 +239,7 @@ impl Remote<'_> {
         lines
             .filter(is_informative)
             .take(MAX_MESSAGE_LINES)
-            .map(|line| self.redactor.message(line, MAX_LINE_CHARS))
+            .map(|line| self.redactor.external_message(line, MAX_LINE_CHARS))
             .collect()
     }
 }
@@ -252,7 +253,7 @@ fn credentials<'a>(config: &GitConfig, urls: impl Iterator<Item = &'a String>) -
             // Without a real password, the user name may be a token.
             _ => user.trim_end_matches(":x-oauth-basic").trim_end_matches(':'),
         };
-        secrets.extend([secret.to_owned(), decoded(secret)]);
+        secrets.extend([secret.to_owned(), percent_decode(secret)]);
     }
     secrets.retain(|secret| secret != "git");
     let headers = config.headers()?;

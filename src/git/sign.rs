@@ -6,9 +6,9 @@ use git2::{Oid, Signature};
 use super::config::GitConfig;
 use super::error::git_error;
 use super::open::Repository;
-use super::prepare::Prepared;
+use super::prepare::PreparedCommit;
 use super::program::{GitProgram, LOCAL_TIMEOUT};
-use crate::failure::{outside, refused};
+use crate::failure::{external, refused};
 use crate::redact::FORGE_TOKENS;
 use crate::suggestion::Hint;
 
@@ -34,7 +34,7 @@ impl Signing {
 impl Repository {
     pub(super) fn write_signed_commit(
         &self,
-        prepared: &Prepared<'_>,
+        prepared: &PreparedCommit<'_>,
         message: &str,
         author: &Signature<'_>,
         committer: &Signature<'_>,
@@ -70,6 +70,6 @@ impl Repository {
             return Ok(Oid::from_str(String::from_utf8_lossy(&output.stdout).trim()).map_err(git_error)?);
         }
         let stderr = String::from_utf8_lossy(&output.stderr).lines().collect::<Vec<_>>().join("; ");
-        Err(outside(stderr).hint(Hint::switch("--no-sign"))).context("failed to sign the commit")
+        Err(external(stderr).hint(Hint::switch("--no-sign"))).context("failed to sign the commit")
     }
 }

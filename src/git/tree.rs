@@ -215,7 +215,7 @@ fn join_path(folder: &str, name: &str) -> String {
 }
 
 fn read_error(path: &str, error: git2::Error) -> ReadError {
-    ReadError { path: if path.is_empty() { "." } else { path }.to_owned(), reason: git_error(error).fact }
+    ReadError { path: if path.is_empty() { "." } else { path }.to_owned(), reason: git_error(error).message }
 }
 
 fn submodule_error(path: &str, submodule: &str) -> ReadError {

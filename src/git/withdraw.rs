@@ -13,23 +13,20 @@ use super::error::git_error;
 use super::hints;
 use super::history::is_unmodified_leeward_commit;
 use super::open::Repository;
-use super::publish::TRIES;
-use super::push::{Attempt, Push, join_messages};
+use super::publish::PUSH_ATTEMPTS;
+use super::push::{Attempt, PushOutcome, join_messages};
 use super::remote::Remote;
 use super::revision::Commit;
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The result of deleting a proposal branch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: BranchDeletion
-pub struct Withdrawn {
+pub struct BranchDeletion {
     /// The former tip of the local branch, if it was deleted.
-    // RENAME: local_tip
-    pub here: Option<Commit>,
+    pub local_tip: Option<Commit>,
     /// The former tip of the remote branch, if it was deleted.
-    // RENAME: remote_tip
-    pub there: Option<Commit>,
+    pub remote_tip: Option<Commit>,
     /// The reason why the remote may still have the branch.
     pub failure: Option<Failure>,
 }
@@ -39,7 +36,7 @@ impl Repository {
     ///
     /// # Errors
     /// Refuses a branch that is checked out or has a user's commit. Nothing is changed in that case.
-    pub fn withdraw(&self, branch: &str, base: &str, remote: Option<&Remote<'_>>) -> anyhow::Result<Withdrawn> {
+    pub fn withdraw(&self, branch: &str, base: &str, remote: Option<&Remote<'_>>) -> anyhow::Result<BranchDeletion> {
         self.refuse_checked_out(branch)?;
         self.refuse_locked(branch)?;
         let local = match self.tip(&format!("refs/heads/{branch}"))? {
@@ -53,7 +50,7 @@ impl Repository {
         if let Some(local) = &local {
             self.delete_local_branch(branch, local).with_context(|| format!("failed to remove branch `{branch}`"))?;
         }
-        Ok(Withdrawn { here: local, there: remote_tip, failure })
+        Ok(BranchDeletion { local_tip: local, remote_tip, failure })
     }
 
     /// Returns the tip of a branch that can be deleted, or `None` if the branch is merged.
@@ -86,7 +83,7 @@ impl Repository {
         let mut found = self.raw.find_branch(branch, BranchType::Local).map_err(git_error)?;
         if found.get().target() != Some(expected.oid()?) {
             let message = "somebody moved it in the meantime; nothing was removed here";
-            return Err(outside(message).hint("run the command again").into());
+            return Err(external(message).hint("run the command again").into());
         }
         // libgit2 fails if the branch moved after it was read.
         Ok(found.delete().map_err(git_error)?)
@@ -97,19 +94,24 @@ impl Remote<'_> {
     /// Checks and deletes the remote branch, and starts again if it moves in between.
     /// Returns the deleted tip, or the reason why the branch may still exist.
     fn delete_branch(&self, branch: &str, base: &str) -> anyhow::Result<(Option<Commit>, Option<Failure>)> {
-        for attempt in 0..TRIES {
+        for attempt in 0..PUSH_ATTEMPTS {
             sleep(retry_delay(attempt));
-            let tip = match self.fetch_branch(branch, Some(self.bare(base)))? {
+            let tip = match self.fetch_branch(branch, Some(self.short_branch_name(base)))? {
                 Ok(fetched) => fetched.tip,
-                Err(error) => return Ok((None, self.deletion_error(&Push::from_error(error), branch, None))),
+                Err(error) => return Ok((None, self.deletion_error(&PushOutcome::from_error(error), branch, None))),
             };
             let Some(id) = tip else { return Ok((None, None)) };
             let Some(commit) = self.repository.deletable_tip(branch, id, base, self.rename_hint(branch, id))? else {
                 return Ok((None, None));
             };
-            match self.push(None, branch, tip, if attempt + 1 < TRIES { Attempt::WillRetry } else { Attempt::Last })? {
-                Push::Moved { .. } => {}
-                push if push.is_there() => {
+            match self.push(
+                None,
+                branch,
+                tip,
+                if attempt + 1 < PUSH_ATTEMPTS { Attempt::WillRetry } else { Attempt::Last },
+            )? {
+                PushOutcome::Moved { .. } => {}
+                push if push.is_success() => {
                     self.repository.delete_tracking_ref(&self.tracking_ref(&self.push_remote, branch))?;
                     return Ok((Some(commit), None));
                 }
@@ -117,7 +119,7 @@ impl Remote<'_> {
             }
         }
         let message = format!("gave up: `{branch}` on `{}` kept changing; nothing was removed", self.name);
-        Err(outside(message).hint("run the command again").into())
+        Err(external(message).hint("run the command again").into())
     }
 
     /// Suggests an atomic push that renames the remote branch and so keeps its commits.
@@ -131,9 +133,9 @@ impl Remote<'_> {
             .into()
     }
 
-    fn deletion_error(&self, push: &Push, branch: &str, tip: Option<Oid>) -> Option<Failure> {
+    fn deletion_error(&self, push: &PushOutcome, branch: &str, tip: Option<Oid>) -> Option<Failure> {
         let (messages, hint) = match push {
-            Push::Refused { messages, .. } | Push::AuthFailed { messages } => {
+            PushOutcome::Refused { messages, .. } | PushOutcome::AuthFailed { messages } => {
                 let mut command = SuggestedCommand::git("push");
                 if let Some(tip) = tip {
                     // The lease protects commits that are pushed before the user runs this command.
@@ -141,12 +143,12 @@ impl Remote<'_> {
                 }
                 (messages, Hint::from(command.operand(&self.name).operand(format!(":refs/heads/{branch}"))))
             }
-            Push::Unreachable { messages } | Push::Unclear { messages } => {
+            PushOutcome::Unreachable { messages } | PushOutcome::Unconfirmed { messages } => {
                 (messages, Hint::from("run the command again"))
             }
-            Push::Pushed | Push::AlreadyThere | Push::Moved { .. } => return None,
+            PushOutcome::Pushed | PushOutcome::AlreadyThere | PushOutcome::Moved { .. } => return None,
         };
         let message = format!("`{branch}` may still be on `{}`: {}", self.name, join_messages(messages));
-        Some(outside(message).hint(hint))
+        Some(external(message).hint(hint))
     }
 }

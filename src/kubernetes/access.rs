@@ -16,7 +16,7 @@ use tokio::runtime::Runtime;
 use super::kubeconfig::{self, LoadedKubeconfig, SelectedContext};
 use super::transport::Transport;
 use super::{config_error, proxy};
-use crate::failure::{outside, refused};
+use crate::failure::{external, refused};
 use crate::suggestion::{Arguments, Hint, placeholder};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -25,8 +25,7 @@ const IN_POD_VARIABLE: &str = "KUBERNETES_SERVICE_HOST";
 
 /// Selects the API server and limits how long requests may take.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: KubeOptions
-pub struct Access {
+pub struct KubeOptions {
     /// Defaults to `$KUBECONFIG`, then `~/.kube/config`, then the pod's service account.
     pub kubeconfig: Option<PathBuf>,
     /// Defaults to the current context.
@@ -37,7 +36,7 @@ pub struct Access {
     pub request_timeout: Duration,
 }
 
-impl Default for Access {
+impl Default for KubeOptions {
     fn default() -> Self {
         Self {
             kubeconfig: None,
@@ -48,9 +47,8 @@ impl Default for Access {
     }
 }
 
-impl Access {
-    // RENAME: new
-    pub fn named(context: Option<&String>, kubeconfig: Option<&PathBuf>, deadline: Duration) -> Self {
+impl KubeOptions {
+    pub fn new(context: Option<&String>, kubeconfig: Option<&PathBuf>, deadline: Duration) -> Self {
         let request_timeout = deadline.min(Self::default().request_timeout);
         Self { context: context.cloned(), kubeconfig: kubeconfig.cloned(), deadline, request_timeout }
     }
@@ -75,14 +73,12 @@ impl Access {
     }
 
     /// Returns whether a context or a kubeconfig is named explicitly.
-    // RENAME: is_explicit
-    pub fn is_named(&self) -> bool {
+    pub fn is_explicit(&self) -> bool {
         self.context.is_some() || self.kubeconfig.is_some()
     }
 
     /// Returns whether there is a kubeconfig or a service account to try. It may still be invalid.
-    // RENAME: is_available
-    pub fn is_there(&self) -> bool {
+    pub fn is_available(&self) -> bool {
         kubeconfig_paths(self).is_ok()
     }
 }
@@ -105,7 +101,7 @@ struct ResolvedConfig {
 }
 
 /// Creates the client without sending a request.
-pub(super) fn connect(access: &Access, runtime: &Runtime) -> anyhow::Result<Connection> {
+pub(super) fn connect(access: &KubeOptions, runtime: &Runtime) -> anyhow::Result<Connection> {
     let started = Instant::now();
     let ResolvedConfig { mut config, context, plugin } = match kubeconfig_paths(access)? {
         None => ResolvedConfig { config: in_cluster_config()?, context: None, plugin: None },
@@ -133,7 +129,7 @@ pub(super) fn connect(access: &Access, runtime: &Runtime) -> anyhow::Result<Conn
 
 /// Returns the kubeconfig files to read, or `None` to use the pod's service account.
 #[expect(clippy::disallowed_methods, reason = "the variables of kubectl and of pods, which clap does not know")]
-fn kubeconfig_paths(access: &Access) -> anyhow::Result<Option<Vec<PathBuf>>> {
+fn kubeconfig_paths(access: &KubeOptions) -> anyhow::Result<Option<Vec<PathBuf>>> {
     if let Some(path) = &access.kubeconfig {
         return Ok(Some(vec![path.clone()]));
     }
@@ -158,7 +154,11 @@ fn in_cluster_config() -> anyhow::Result<Config> {
     Config::incluster().map_err(unusable_account).context("failed to use the service account of the pod")
 }
 
-fn resolve_context(loaded: &LoadedKubeconfig, access: &Access, runtime: &Runtime) -> anyhow::Result<ResolvedConfig> {
+fn resolve_context(
+    loaded: &LoadedKubeconfig,
+    access: &KubeOptions,
+    runtime: &Runtime,
+) -> anyhow::Result<ResolvedConfig> {
     let SelectedContext { name, plugin, has_proxy } = loaded
         .context(access.context.as_deref())
         .with_context(|| format!("failed to use kubeconfig {}", loaded.file_names))?;
@@ -191,7 +191,12 @@ fn normalize_token(config: &mut Config) -> anyhow::Result<()> {
 }
 
 /// Builds the client. This runs the credential plugin, if there is one, until the deadline.
-fn build_client(config: Config, plugin: Option<&str>, access: &Access, runtime: &Runtime) -> anyhow::Result<Client> {
+fn build_client(
+    config: Config,
+    plugin: Option<&str>,
+    access: &KubeOptions,
+    runtime: &Runtime,
+) -> anyhow::Result<Client> {
     let _span = plugin.map(|plugin| tracing::info_span!("credential plugin", %plugin));
     let (sender, receiver) = mpsc::channel();
     let handle = runtime.handle().clone();
@@ -212,7 +217,7 @@ fn build_client(config: Config, plugin: Option<&str>, access: &Access, runtime: 
                 "credential plugin {plugin_name}gave no credentials within {} s",
                 access.deadline.as_secs_f64()
             );
-            Err(outside(message).hint(Hint::flag("--timeout", 2 * access.deadline.as_secs().max(1))).into())
+            Err(external(message).hint(Hint::flag("--timeout", 2 * access.deadline.as_secs().max(1))).into())
         }
     }
 }

@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::How;
+use super::ReadDetail;
 use super::listing::{self, ListPage, PAGE_SIZE};
 use super::read::ObjectToRead;
 use super::transport::{ApiRequest, Transport, run_concurrently};
 use crate::model::object::ObjectId;
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 use crate::redact::Redactor;
 
 /// The number of wanted objects from which their namespace is listed.
@@ -43,7 +43,7 @@ pub(super) fn plan<'a>(objects: &'a [ObjectToRead<'a>]) -> Vec<ReadBatch<'a>> {
     let mut by_namespace: BTreeMap<(&str, &str), ReadBatch<'a>> = BTreeMap::new();
     for object in objects {
         let ObjectToRead { wanted, address } = object;
-        if wanted.how != How::Whole || wanted.id.is_secret() {
+        if wanted.detail != ReadDetail::Whole || wanted.id.is_secret() {
             continue;
         }
         let Some(namespace) = &address.namespace else { continue };
@@ -95,7 +95,7 @@ async fn read_batch(transport: &Transport, batch: &ReadBatch<'_>) -> Vec<(Object
 async fn fetch_page(transport: &Transport, batch: &ReadBatch<'_>, continue_token: &str) -> Option<ListPage> {
     let ObjectToRead { wanted, address } = batch.wanted.values().next()?;
     let continuation =
-        if continue_token.is_empty() { String::new() } else { format!("&continue={}", segment(continue_token)) };
+        if continue_token.is_empty() { String::new() } else { format!("&continue={}", encode_segment(continue_token)) };
     let request = ApiRequest {
         allows_retry: false,
         ..ApiRequest::get(format!("{}?limit={PAGE_SIZE}{continuation}", batch.path))
@@ -115,6 +115,6 @@ fn match_item(mut item: Value, batch: &ReadBatch<'_>) -> Option<(ObjectId, Value
     fields.entry("apiVersion").or_insert_with(|| id.api_version().into());
     fields.entry("kind").or_insert_with(|| id.kind.as_str().into());
 
-    let object = address.validate_object(item, &id, How::Whole).ok()?;
+    let object = address.validate_object(item, &id, ReadDetail::Whole).ok()?;
     Some((id, object))
 }

@@ -9,7 +9,7 @@ use kube::Error;
 use kube::client::AuthError;
 use kube::config::{KubeconfigError, LoadDataError};
 
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::suggestion::{SuggestedCommand, placeholder};
 
 pub(super) fn from_kubeconfig_error(error: &KubeconfigError) -> Failure {
@@ -77,20 +77,20 @@ pub(super) fn from_auth_error(error: &AuthError, plugin: Option<&str>) -> Failur
     let plugin = plugin.unwrap_or("exec");
     match error {
         AuthError::AuthExecStart(error) => {
-            outside(format!("credential plugin `{plugin}` does not start: {}", describe_io_error(error)))
+            external(format!("credential plugin `{plugin}` does not start: {}", describe_io_error(error)))
                 .hint(format!("install `{plugin}`, or pass --kubeconfig FILE"))
         }
         AuthError::AuthExecRun { out, .. } => {
             let exit = out.status.code().map_or_else(|| "was ended".to_owned(), |code| format!("ended with {code}"));
-            outside(format!("credential plugin `{plugin}` {exit}")).hint(whoami())
+            external(format!("credential plugin `{plugin}` {exit}")).hint(whoami())
         }
         AuthError::AuthExecParse(_) | AuthError::ExecPluginFailed | AuthError::MalformedTokenExpirationDate(_) => {
-            outside(format!("credential plugin `{plugin}` printed no `ExecCredential`")).hint(whoami())
+            external(format!("credential plugin `{plugin}` printed no `ExecCredential`")).hint(whoami())
         }
         AuthError::MissingCommand => refused("`exec` of the user names no `command`").hint(view_config()),
         AuthError::ReadTokenFile(error, path) => unreadable_file("tokenFile", path, error),
         AuthError::InvalidBearerToken(_) | AuthError::InvalidBasicAuth(_) => invalid_header_value(),
-        _ => outside("the user of the context gave no credentials").hint(whoami()),
+        _ => external("the user of the context gave no credentials").hint(whoami()),
     }
 }
 

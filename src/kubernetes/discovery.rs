@@ -11,19 +11,18 @@ use serde_json::Value;
 use super::known_kinds;
 use super::response::ApiResponse;
 use super::transport::{Transport, run_concurrently};
-use crate::model::live::{Reason, Scope, Trouble};
+use crate::model::live::{ErrorReason, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 
 /// OpenAPI v3 documents by API version.
-// RENAME: OpenApiDocuments
-pub type Documents = BTreeMap<String, Result<Value, Trouble>>;
+pub type OpenApiDocuments = BTreeMap<String, Result<Value, RequestError>>;
 
 #[derive(Debug, Clone)]
 pub(super) struct ServedResource {
     /// The resource name in URLs, such as `pods`.
     pub(super) plural: String,
-    pub(super) scope: Scope,
+    pub(super) scope: ResourceScope,
     /// Whether this was assumed instead of asking the server.
     pub(super) is_assumed: bool,
 }
@@ -34,7 +33,7 @@ type ServedKinds = Option<BTreeMap<String, ServedResource>>;
 #[derive(Debug, Default)]
 pub(super) struct DiscoveryCache {
     /// Results by `apiVersion`. Errors are retried by the next fetch.
-    versions: RefCell<BTreeMap<String, Result<ServedKinds, Trouble>>>,
+    versions: RefCell<BTreeMap<String, Result<ServedKinds, RequestError>>>,
 }
 
 impl DiscoveryCache {
@@ -56,17 +55,19 @@ impl DiscoveryCache {
     }
 
     /// Looks up an object's kind in the cache, then in `known_kinds`. Returns `None` if the kind is not served.
-    pub(super) fn resource(&self, id: &ObjectId) -> Result<Option<ServedResource>, Trouble> {
+    pub(super) fn resource(&self, id: &ObjectId) -> Result<Option<ServedResource>, RequestError> {
         match (self.versions.borrow().get(&id.api_version()), known_kinds::resource(id)) {
             (Some(Ok(kinds)), _) => Ok(kinds.as_ref().and_then(|kinds| kinds.get(&id.kind)).cloned()),
             (_, Some(assumed)) => Ok(Some(assumed)),
             (Some(Err(error)), None) => Err(error.clone()),
-            (None, None) => Err(Trouble::new(Reason::CannotTell, "the kinds of its API version were not read")),
+            (None, None) => {
+                Err(RequestError::new(ErrorReason::CannotTell, "the kinds of its API version were not read"))
+            }
         }
     }
 }
 
-async fn fetch_kinds(transport: &Transport, version: &str) -> Result<ServedKinds, Trouble> {
+async fn fetch_kinds(transport: &Transport, version: &str) -> Result<ServedKinds, RequestError> {
     let api_root = if version.contains('/') { "/apis" } else { "/api" };
     match transport.get(&format!("{api_root}/{version}")).await {
         ApiResponse::Value(list) => parse_kinds(&list, version).map(Some),
@@ -79,21 +80,24 @@ async fn fetch_kinds(transport: &Transport, version: &str) -> Result<ServedKinds
 }
 
 /// Parses an `APIResourceList`, skipping subresources.
-fn parse_kinds(list: &Value, version: &str) -> Result<BTreeMap<String, ServedResource>, Trouble> {
+fn parse_kinds(list: &Value, version: &str) -> Result<BTreeMap<String, ServedResource>, RequestError> {
     let is_list = list["kind"] == "APIResourceList" && list["groupVersion"] == version;
     let Some(resources) = list["resources"].as_array().filter(|_| is_list) else {
-        return Err(Trouble::new(Reason::CannotTell, format!("the answer is not a list of the kinds of `{version}`")));
+        return Err(RequestError::new(
+            ErrorReason::CannotTell,
+            format!("the answer is not a list of the kinds of `{version}`"),
+        ));
     };
     let parse_resource = |resource: &Value| {
         let plural = resource["name"].as_str().filter(|name| !name.contains('/'))?.to_owned();
-        let scope = if resource["namespaced"].as_bool()? { Scope::Namespaced } else { Scope::Cluster };
+        let scope = if resource["namespaced"].as_bool()? { ResourceScope::Namespaced } else { ResourceScope::Cluster };
         Some((resource["kind"].as_str()?.to_owned(), ServedResource { plural, scope, is_assumed: false }))
     };
     Ok(resources.iter().filter_map(parse_resource).collect())
 }
 
 /// Succeeds if the index at `api_root` (`/api` or `/apis`) does not list `version` either.
-async fn confirm_not_served(transport: &Transport, api_root: &str, version: &str) -> Result<(), Trouble> {
+async fn confirm_not_served(transport: &Transport, api_root: &str, version: &str) -> Result<(), RequestError> {
     let (kind, field) = if api_root == "/api" { ("APIVersions", "versions") } else { ("APIGroupList", "groups") };
     let list = transport.get(api_root).await.into_value("the answer is not from an API server")?;
     let is_served = |entry: &Value| {
@@ -104,26 +108,26 @@ async fn confirm_not_served(transport: &Transport, api_root: &str, version: &str
         Some(entries) if !entries.iter().any(is_served) => Ok(()),
         _ => {
             let message = format!("the server says both that it serves `{version}` and that it does not");
-            Err(Trouble::new(Reason::CannotTell, message))
+            Err(RequestError::new(ErrorReason::CannotTell, message))
         }
     }
 }
 
-pub(super) async fn fetch_openapi_documents(transport: &Transport, versions: &[String]) -> Documents {
+pub(super) async fn fetch_openapi_documents(transport: &Transport, versions: &[String]) -> OpenApiDocuments {
     let reads =
         versions.iter().map(|version| async { (version.clone(), fetch_openapi_document(transport, version).await) });
     run_concurrently(reads).await.into_iter().collect()
 }
 
-async fn fetch_openapi_document(transport: &Transport, version: &str) -> Result<Value, Trouble> {
+async fn fetch_openapi_document(transport: &Transport, version: &str) -> Result<Value, RequestError> {
     let path = match version.split_once('/') {
-        Some((group, version)) => format!("/openapi/v3/apis/{}/{}", segment(group), segment(version)),
-        None => format!("/openapi/v3/api/{}", segment(version)),
+        Some((group, version)) => format!("/openapi/v3/apis/{}/{}", encode_segment(group), encode_segment(version)),
+        None => format!("/openapi/v3/api/{}", encode_segment(version)),
     };
     let missing = format!("the API server publishes no schema of `{version}`");
     let document = transport.get(&path).await.into_value(&missing)?;
     if document["openapi"].as_str().is_some_and(|version| version.starts_with("3.")) {
         return Ok(document);
     }
-    Err(Trouble::new(Reason::CannotTell, format!("the schema of `{version}` is not an OpenAPI v3 document")))
+    Err(RequestError::new(ErrorReason::CannotTell, format!("the schema of `{version}` is not an OpenAPI v3 document")))
 }

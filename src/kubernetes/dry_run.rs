@@ -8,10 +8,10 @@ use super::locate::{self, ObjectAddress};
 use super::read::classify_not_found;
 use super::response::{ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, Transport, run_concurrently};
-use super::{Cluster, How};
-use crate::model::live::{Absence, Reason, Trouble};
+use super::{KubeClient, ReadDetail};
+use crate::model::live::{Absence, ErrorReason, RequestError};
 use crate::model::object::ObjectId;
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 use crate::model::shell::kubectl_command;
 use crate::redact::Redactor;
 
@@ -26,15 +26,15 @@ pub struct DryRunRequest {
 
 struct DryRunOutcome<'a> {
     request: &'a DryRunRequest,
-    result: Result<Value, Trouble>,
+    result: Result<Value, RequestError>,
     /// Whether the error may be caused by a wrong assumption about the kind's URL.
     needs_discovery: bool,
 }
 
 pub(super) async fn apply_all(
-    client: &Cluster,
+    client: &KubeClient,
     requests: &[DryRunRequest],
-) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
+) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
     client.discovery.fetch_unknown(&client.transport, requests.iter().map(|request| &request.id)).await;
     let outcomes = run_concurrently(requests.iter().map(|request| locate_and_apply(client, request))).await;
     let (unconfirmed, mut outcomes): (Vec<_>, Vec<_>) =
@@ -49,10 +49,10 @@ pub(super) async fn apply_all(
     outcomes.into_iter().map(|outcome| (outcome.request.id.clone(), outcome.result)).collect()
 }
 
-async fn locate_and_apply<'a>(client: &Cluster, request: &'a DryRunRequest) -> DryRunOutcome<'a> {
+async fn locate_and_apply<'a>(client: &KubeClient, request: &'a DryRunRequest) -> DryRunOutcome<'a> {
     let error = match locate::object(client, &request.id) {
         Ok(Some(address)) => return apply(&client.transport, request, &address).await,
-        Ok(None) => Trouble { reason: Reason::Rejected, ..locate::not_served(&request.id) }
+        Ok(None) => RequestError { reason: ErrorReason::Rejected, ..locate::not_served(&request.id) }
             .hint("apply its CustomResourceDefinition first"),
         Err(error) => error,
     };
@@ -60,19 +60,19 @@ async fn locate_and_apply<'a>(client: &Cluster, request: &'a DryRunRequest) -> D
 }
 
 async fn apply<'a>(transport: &Transport, request: &'a DryRunRequest, address: &ObjectAddress) -> DryRunOutcome<'a> {
-    let path = format!("{}?dryRun=All&fieldManager={}&force=true", address.path, segment(&request.manager));
+    let path = format!("{}?dryRun=All&fieldManager={}&force=true", address.path, encode_segment(&request.manager));
     let patch = ApiRequest::with_body("PATCH", path, "application/apply-patch+yaml", &apply_body(request, address));
-    let label = address.label("patch", &request.id, Redactor::sent(&request.object));
+    let label = address.label("patch", &request.id, Redactor::for_request(&request.object));
     let unexplained_404 = |error| DryRunOutcome { request, result: Err(error), needs_discovery: address.is_assumed };
 
     let result = match transport.execute(&patch, &label).await {
-        ApiResponse::Value(value) => address.validate_object(value, &request.id, How::Whole),
+        ApiResponse::Value(value) => address.validate_object(value, &request.id, ReadDetail::Whole),
         ApiResponse::Error(error) => Err(error),
-        ApiResponse::Bare404 => return unexplained_404(Trouble { hint: None, ..not_an_api_server() }),
+        ApiResponse::Bare404 => return unexplained_404(RequestError { hint: None, ..not_an_api_server() }),
         ApiResponse::NotFound(details) => match classify_not_found(&details, &request.id, address) {
             Err(error) => return unexplained_404(error),
             Ok(Absence::Namespace) => Err(missing_namespace(address.namespace.as_deref().unwrap_or_default())),
-            Ok(_) => Err(Trouble::new(Reason::CannotTell, "the object was deleted during the request")),
+            Ok(_) => Err(RequestError::new(ErrorReason::CannotTell, "the object was deleted during the request")),
         },
     };
     DryRunOutcome { request, result, needs_discovery: false }
@@ -93,8 +93,8 @@ fn apply_body(request: &DryRunRequest, address: &ObjectAddress) -> Value {
     object
 }
 
-pub(super) fn missing_namespace(namespace: &str) -> Trouble {
-    let error = Trouble::new(Reason::Rejected, format!("namespace `{namespace}` does not exist"));
+pub(super) fn missing_namespace(namespace: &str) -> RequestError {
+    let error = RequestError::new(ErrorReason::Rejected, format!("namespace `{namespace}` does not exist"));
     error.optional_hint(kubectl_command("create", "namespace", namespace, None))
 }
 

@@ -8,7 +8,7 @@ use kube::core::Status;
 use regex::Regex;
 
 use super::response::RequestLabel;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 
 /// The message of RBAC and most other authorizers. Captures the user, verb, resource, API group and namespace.
 static RBAC_DENIAL: LazyLock<Regex> = LazyLock::new(|| {
@@ -19,7 +19,7 @@ static RBAC_DENIAL: LazyLock<Regex> = LazyLock::new(|| {
 const ANONYMOUS_USER: &str = "system:anonymous";
 
 /// Converts a 403 into an error. `server_message` is empty or has the form `: MESSAGE`.
-pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabel) -> Trouble {
+pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
     let Some(denied) = RBAC_DENIAL.captures(&status.message) else {
         return explain_other_denial(status, server_message, label);
     };
@@ -28,7 +28,7 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
     let verb = capture(2);
     let group = capture(4);
     if user == ANONYMOUS_USER {
-        return Trouble::new(Reason::Unauthorized, "the API server does not accept these credentials")
+        return RequestError::new(ErrorReason::Unauthorized, "the API server does not accept these credentials")
             .hint("log in again, then: kubectl auth whoami");
     }
     let is_name_char = |c: char| c.is_ascii_alphanumeric() || ":._@/+=-#|".contains(c);
@@ -46,18 +46,21 @@ pub(super) fn explain(status: &Status, server_message: &str, label: &RequestLabe
         None => " in the whole cluster".to_owned(),
     };
     let subject_kind = if user.starts_with("system:serviceaccount:") { "service account" } else { "user" };
-    Trouble::new(Reason::Forbidden, format!("{subject_kind} `{user}` may not `{verb}` `{resource}`{scope}"))
+    RequestError::new(ErrorReason::Forbidden, format!("{subject_kind} `{user}` may not `{verb}` `{resource}`{scope}"))
         .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
 }
 
 /// Handles a 403 from an admission policy, a quota, or an authorizer with another message format.
-fn explain_other_denial(status: &Status, server_message: &str, label: &RequestLabel) -> Trouble {
+fn explain_other_denial(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
     let RequestLabel { verb, resource, .. } = label;
     let admission_phrases = ["denied request", "denied the request", "exceeded quota", "is being terminated"];
     if ["create", "patch"].contains(verb) && admission_phrases.iter().any(|phrase| status.message.contains(phrase)) {
-        return Trouble::new(Reason::Rejected, format!("an admission rule rejects the object{server_message}"));
+        return RequestError::new(
+            ErrorReason::Rejected,
+            format!("an admission rule rejects the object{server_message}"),
+        );
     }
     let scope = label.namespace.as_ref().map(|namespace| format!(" in namespace `{namespace}`")).unwrap_or_default();
-    Trouble::new(Reason::Forbidden, format!("`{verb}` of `{resource}`{scope} is forbidden{server_message}"))
+    RequestError::new(ErrorReason::Forbidden, format!("`{verb}` of `{resource}`{scope} is forbidden{server_message}"))
         .hint(format!("grant verb `{verb}` on `{resource}`{scope}"))
 }

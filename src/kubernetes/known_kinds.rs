@@ -6,7 +6,7 @@
 use kube::core::{ApiResource, GroupVersionKind};
 
 use super::discovery::ServedResource;
-use crate::model::live::Scope;
+use crate::model::live::ResourceScope;
 use crate::model::object::ObjectId;
 
 /// Pairs of an API version and its kinds, separated by spaces.
@@ -42,6 +42,6 @@ pub(super) fn resource(id: &ObjectId) -> Option<ServedResource> {
     };
     let is_namespaced = is_listed_in(&NAMESPACED);
     let plural = ApiResource::from_gvk(&GroupVersionKind::gvk(&id.group, &id.version, &id.kind)).plural;
-    let scope = if is_namespaced { Scope::Namespaced } else { Scope::Cluster };
+    let scope = if is_namespaced { ResourceScope::Namespaced } else { ResourceScope::Cluster };
     (is_namespaced || is_listed_in(&CLUSTER_SCOPED)).then_some(ServedResource { plural, scope, is_assumed: true })
 }

@@ -9,7 +9,7 @@ use kube::config::{AuthInfo, Kubeconfig, KubeconfigError};
 
 use super::config_error;
 use crate::failure::{Failure, refused};
-use crate::model::name::nearest;
+use crate::model::name::closest_name;
 use crate::redact::FORGE_TOKENS;
 use crate::suggestion::{Hint, placeholder};
 
@@ -110,7 +110,7 @@ impl LoadedKubeconfig {
                 .hint(Hint::flag("--kubeconfig", placeholder("FILE")));
         }
         let mut others = names.iter().copied().filter(|other| *other != name);
-        let hint = match nearest(name, others.clone()).or(others.next()) {
+        let hint = match closest_name(name, others.clone()).or(others.next()) {
             Some(other) => Hint::flag("--context", other),
             None => Hint::flag("--kubeconfig", placeholder("FILE")),
         };

@@ -5,14 +5,14 @@
 use futures_util::{StreamExt as _, stream};
 use serde_json::Value;
 
-use super::Cluster;
+use super::KubeClient;
 use super::discovery::ServedResource;
 use super::locate;
 use super::response::{self, ApiResponse, RequestLabel, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, Transport};
-use crate::model::live::{Reason, Scope, Trouble};
+use crate::model::live::{ErrorReason, RequestError, ResourceScope};
 use crate::model::object::{ObjectId, api_version};
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 
 pub(super) const PAGE_SIZE: usize = 500;
 /// How often a list is started if its continue token keeps expiring.
@@ -20,8 +20,7 @@ const MAX_ATTEMPTS: usize = 3;
 
 /// Selects the objects to list.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Default)]
-// RENAME: ListRequest
-pub struct Listing {
+pub struct ListRequest {
     /// API group, empty for core kinds.
     pub group: String,
     /// API version without the group.
@@ -30,15 +29,12 @@ pub struct Listing {
     /// `None` selects all namespaces.
     pub namespace: Option<String>,
     /// A label selector, as for `kubectl --selector`.
-    // RENAME: label_selector
-    pub selector: Option<String>,
+    pub label_selector: Option<String>,
     /// A field selector, as for `kubectl --field-selector`.
-    // RENAME: field_selector
-    pub fields: Option<String>,
+    pub field_selector: Option<String>,
 }
 
-// RENAME: ListResult
-pub type Listed = Result<Vec<Value>, Trouble>;
+pub type ListResult = Result<Vec<Value>, RequestError>;
 
 pub(super) struct ListPage {
     pub(super) items: Vec<Value>,
@@ -49,15 +45,14 @@ pub(super) struct ListPage {
 }
 
 struct ListOutcome {
-    result: Listed,
+    result: ListResult,
     /// Whether the error may mean that the kind is not served.
     needs_discovery: bool,
 }
 
-impl Listing {
+impl ListRequest {
     /// Selects all objects of a kind in a namespace.
-    // RENAME: in_namespace
-    pub fn within(group: &str, version: &str, kind: &str, namespace: &str) -> Self {
+    pub fn in_namespace(group: &str, version: &str, kind: &str, namespace: &str) -> Self {
         Self {
             group: group.to_owned(),
             version: version.to_owned(),
@@ -75,8 +70,8 @@ impl Listing {
 }
 
 /// Runs the requests concurrently and returns their results in the same order.
-pub(super) async fn list_all(client: &Cluster, requests: &[Listing]) -> Vec<Listed> {
-    let ids: Vec<ObjectId> = requests.iter().map(Listing::id).collect();
+pub(super) async fn list_all(client: &KubeClient, requests: &[ListRequest]) -> Vec<ListResult> {
+    let ids: Vec<ObjectId> = requests.iter().map(ListRequest::id).collect();
     client.discovery.fetch_unknown(&client.transport, ids.iter()).await;
 
     let limiter = ConnectionLimiter::new(requests.len());
@@ -90,42 +85,47 @@ pub(super) async fn list_all(client: &Cluster, requests: &[Listing]) -> Vec<List
 }
 
 /// Reports a kind as absent only if discovery confirms that it is not served.
-fn apply_discovery(client: &Cluster, id: &ObjectId, outcome: ListOutcome) -> Listed {
+fn apply_discovery(client: &KubeClient, id: &ObjectId, outcome: ListOutcome) -> ListResult {
     if !outcome.needs_discovery {
         return outcome.result;
     }
 
     match outcome.result {
         Err(_) if matches!(client.discovery.resource(id), Ok(None)) => Err(locate::not_served(id)),
-        Err(error) if error.reason == Reason::Absent => Err(Trouble { reason: Reason::CannotTell, ..error }),
+        Err(error) if error.reason == ErrorReason::Absent => {
+            Err(RequestError { reason: ErrorReason::CannotTell, ..error })
+        }
         result => result,
     }
 }
 
-async fn list_one(client: &Cluster, request: &Listing, id: &ObjectId) -> ListOutcome {
+async fn list_one(client: &KubeClient, request: &ListRequest, id: &ObjectId) -> ListOutcome {
     let failed = |error| ListOutcome { result: Err(error), needs_discovery: false };
     if id.is_secret() {
-        return failed(Trouble::new(Reason::NotAsked, "Secrets are never listed: each is asked for by its name"));
+        return failed(RequestError::new(
+            ErrorReason::NotAsked,
+            "Secrets are never listed: each is asked for by its name",
+        ));
     }
     let ServedResource { plural, scope, is_assumed } = match client.discovery.resource(id) {
         Ok(Some(resource)) => resource,
         Ok(None) => return failed(locate::not_served(id)),
         Err(error) => return failed(error),
     };
-    let namespace = request.namespace.clone().filter(|_| scope == Scope::Namespaced);
+    let namespace = request.namespace.clone().filter(|_| scope == ResourceScope::Namespaced);
     let path = locate::collection_path(id, &plural, namespace.as_deref());
     let label = RequestLabel::new("list", locate::resource(id, &plural), namespace);
     let objects = fetch_all_pages(&client.transport, request, &path, &label).await;
 
     let reason = objects.as_ref().err().map(|error| error.reason);
-    let needs_discovery = reason == Some(Reason::Absent) || (is_assumed && reason == Some(Reason::Forbidden));
+    let needs_discovery = reason == Some(ErrorReason::Absent) || (is_assumed && reason == Some(ErrorReason::Forbidden));
     ListOutcome { result: objects, needs_discovery }
 }
 
-async fn fetch_all_pages(transport: &Transport, request: &Listing, path: &str, label: &RequestLabel) -> Listed {
-    let Listing { kind, selector, fields, .. } = request;
+async fn fetch_all_pages(transport: &Transport, request: &ListRequest, path: &str, label: &RequestLabel) -> ListResult {
+    let ListRequest { kind, label_selector: selector, field_selector: fields, .. } = request;
     let version = api_version(&request.group, &request.version);
-    let parameter = |name: &str, value: &str| format!("&{name}={}", segment(value));
+    let parameter = |name: &str, value: &str| format!("&{name}={}", encode_segment(value));
     let selectors = selector.iter().map(|text| parameter("labelSelector", text));
     let selectors: String = selectors.chain(fields.iter().map(|text| parameter("fieldSelector", text))).collect();
 
@@ -155,10 +155,10 @@ async fn fetch_all_pages(transport: &Transport, request: &Listing, path: &str, l
     }
 }
 
-pub(super) fn parse_page(response: ApiResponse, kind: &str, version: &str) -> Result<ListPage, Trouble> {
+pub(super) fn parse_page(response: ApiResponse, kind: &str, version: &str) -> Result<ListPage, RequestError> {
     let mut value = match response {
         ApiResponse::NotFound(_) | ApiResponse::Bare404 => {
-            return Err(Trouble { reason: Reason::Absent, ..not_an_api_server() });
+            return Err(RequestError { reason: ErrorReason::Absent, ..not_an_api_server() });
         }
         ApiResponse::Error(error) => return Err(error),
         ApiResponse::Value(value) => value,
@@ -176,12 +176,12 @@ pub(super) fn parse_page(response: ApiResponse, kind: &str, version: &str) -> Re
     Ok(ListPage { items, continue_token: metadata["continue"].as_str().unwrap_or_default().to_owned(), remaining })
 }
 
-fn not_a_list(kind: &str) -> Trouble {
-    Trouble::new(Reason::CannotTell, format!("the answer is not a list of `{kind}`"))
+fn not_a_list(kind: &str) -> RequestError {
+    RequestError::new(ErrorReason::CannotTell, format!("the answer is not a list of `{kind}`"))
 }
 
 /// Adds `apiVersion` and `kind`, which list items may omit. Returns `None` if the item does not match the request.
-fn complete_item(mut item: Value, request: &Listing, version: &str) -> Option<Value> {
+fn complete_item(mut item: Value, request: &ListRequest, version: &str) -> Option<Value> {
     let namespace = item["metadata"]["namespace"].as_str();
     let is_in_namespace =
         request.namespace.as_deref().is_none_or(|wanted| namespace.is_none_or(|found| found == wanted));

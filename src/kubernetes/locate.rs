@@ -4,10 +4,10 @@ use serde_json::{Map, Value, json};
 
 use super::discovery::ServedResource;
 use super::response::RequestLabel;
-use super::{Cluster, How};
-use crate::model::live::{Reason, Scope, Trouble};
+use super::{KubeClient, ReadDetail};
+use crate::model::live::{ErrorReason, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 use crate::redact::Redactor;
 
 /// The annotation in which `kubectl apply` and Argo CD keep what they last applied.
@@ -41,17 +41,22 @@ impl ObjectAddress {
     /// Checks that `value` has the kind, version, namespace and name of `id`.
     ///
     /// If only metadata was requested, everything else is removed, including the values in the last-applied annotation.
-    pub(super) fn validate_object(&self, mut value: Value, id: &ObjectId, detail: How) -> Result<Value, Trouble> {
+    pub(super) fn validate_object(
+        &self,
+        mut value: Value,
+        id: &ObjectId,
+        detail: ReadDetail,
+    ) -> Result<Value, RequestError> {
         let text = |pointer: &str| value.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
         let kind = (text("/apiVersion"), text("/kind"));
         let is_kind = kind == (id.api_version().as_str(), id.kind.as_str())
-            || detail == How::MetadataOnly && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
+            || detail == ReadDetail::MetadataOnly && kind == ("meta.k8s.io/v1", "PartialObjectMetadata");
         let namespace = self.namespace.as_deref().unwrap_or_default();
         if !is_kind || text("/metadata/name") != id.name || text("/metadata/namespace") != namespace {
             let message = "the answer is another object than the requested one";
-            return Err(Trouble::new(Reason::CannotTell, message));
+            return Err(RequestError::new(ErrorReason::CannotTell, message));
         }
-        if detail == How::Whole {
+        if detail == ReadDetail::Whole {
             return Ok(value);
         }
         if let Some(Value::String(applied)) = value.pointer_mut(LAST_APPLIED) {
@@ -77,34 +82,38 @@ fn mask_secret_values(applied: &str) -> String {
 }
 
 /// Returns the address of an object, or `None` if its kind is not served.
-pub(super) fn object(client: &Cluster, id: &ObjectId) -> Result<Option<ObjectAddress>, Trouble> {
+pub(super) fn object(client: &KubeClient, id: &ObjectId) -> Result<Option<ObjectAddress>, RequestError> {
     if [&id.version, &id.kind, &id.name].into_iter().any(String::is_empty) {
         let message = "the object has no `apiVersion`, `kind` or `metadata.name`";
-        return Err(Trouble::new(Reason::Rejected, message));
+        return Err(RequestError::new(ErrorReason::Rejected, message));
     }
     if [".", ".."].contains(&id.name.as_str()) {
-        return Err(Trouble::new(Reason::Rejected, format!("`{}` is not a valid object name", id.name)));
+        return Err(RequestError::new(ErrorReason::Rejected, format!("`{}` is not a valid object name", id.name)));
     }
     let Some(ServedResource { plural, scope, is_assumed }) = client.discovery.resource(id)? else { return Ok(None) };
-    let namespace = id.namespace.clone().filter(|name| scope == Scope::Namespaced && !name.is_empty());
-    if scope == Scope::Namespaced && namespace.is_none() {
-        let error = Trouble::new(Reason::CannotTell, "its namespace is not known");
+    let namespace = id.namespace.clone().filter(|name| scope == ResourceScope::Namespaced && !name.is_empty());
+    if scope == ResourceScope::Namespaced && namespace.is_none() {
+        let error = RequestError::new(ErrorReason::CannotTell, "its namespace is not known");
         return Err(error.hint("`metadata.namespace` in Git"));
     }
-    let path = format!("{}/{}", collection_path(id, &plural, namespace.as_deref()), segment(&id.name));
+    let path = format!("{}/{}", collection_path(id, &plural, namespace.as_deref()), encode_segment(&id.name));
     let all_namespaces_path = collection_path(id, &plural, None);
     Ok(Some(ObjectAddress { resource: resource(id, &plural), namespace, path, all_namespaces_path, is_assumed }))
 }
 
-pub(super) fn not_served(id: &ObjectId) -> Trouble {
-    Trouble::new(Reason::Absent, format!("the API server does not know kind `{}` of `{}`", id.kind, id.api_version()))
+pub(super) fn not_served(id: &ObjectId) -> RequestError {
+    RequestError::new(
+        ErrorReason::Absent,
+        format!("the API server does not know kind `{}` of `{}`", id.kind, id.api_version()),
+    )
 }
 
 /// Returns the path that lists a kind in `namespace`, or in all namespaces.
 pub(super) fn collection_path(id: &ObjectId, plural: &str, namespace: Option<&str>) -> String {
-    let group_path = if id.group.is_empty() { "/api".to_owned() } else { format!("/apis/{}", segment(&id.group)) };
-    let namespace_path = namespace.map(|name| format!("/namespaces/{}", segment(name))).unwrap_or_default();
-    format!("{group_path}/{}{namespace_path}/{}", segment(&id.version), segment(plural))
+    let group_path =
+        if id.group.is_empty() { "/api".to_owned() } else { format!("/apis/{}", encode_segment(&id.group)) };
+    let namespace_path = namespace.map(|name| format!("/namespaces/{}", encode_segment(name))).unwrap_or_default();
+    format!("{group_path}/{}{namespace_path}/{}", encode_segment(&id.version), encode_segment(plural))
 }
 
 /// Returns the resource name with its API group, as used in RBAC messages.

@@ -9,8 +9,8 @@ use futures_util::{StreamExt as _, stream};
 
 use super::response::{self, ApiResponse, RequestLabel, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, MAX_IN_FLIGHT, RawResponse, Transport};
-use crate::model::live::{Reason, Trouble};
-use crate::model::percent::segment;
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::percent::encode_segment;
 
 const LOG_MEDIA_TYPE: &str = "text/plain";
 /// Errors are JSON, and the API server rejects a request that accepts only `text/plain`.
@@ -18,8 +18,7 @@ const ACCEPT: &str = "application/json, */*";
 
 /// Selects an instance of a container that may have restarted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: ContainerInstance
-pub enum Run {
+pub enum ContainerInstance {
     /// The running or most recent instance.
     Current,
     /// The instance before the last restart, as with `kubectl logs --previous`.
@@ -31,8 +30,7 @@ pub struct LogRequest {
     pub namespace: String,
     pub pod: String,
     pub container: String,
-    // RENAME: instance
-    pub run: Run,
+    pub instance: ContainerInstance,
     /// Makes the server send only this many lines from the end.
     pub tail_lines: Option<u64>,
     /// How many bytes from the end `KubeClient::log` keeps.
@@ -42,10 +40,10 @@ pub struct LogRequest {
 impl LogRequest {
     fn to_api_request(&self) -> ApiRequest {
         let Self { namespace, pod, container, .. } = self;
-        let path = format!("/api/v1/namespaces/{}/pods/{}/log", segment(namespace), segment(pod));
-        let previous = if self.run == Run::Previous { "&previous=true" } else { "" };
+        let path = format!("/api/v1/namespaces/{}/pods/{}/log", encode_segment(namespace), encode_segment(pod));
+        let previous = if self.instance == ContainerInstance::Previous { "&previous=true" } else { "" };
         let tail = self.tail_lines.map(|lines| format!("&tailLines={lines}")).unwrap_or_default();
-        let path = format!("{path}?container={}{previous}{tail}", segment(container));
+        let path = format!("{path}?container={}{previous}{tail}", encode_segment(container));
         ApiRequest { accept: ACCEPT, ..ApiRequest::get(path) }
     }
 }
@@ -55,7 +53,7 @@ pub(super) async fn stream_all(
     transport: &Transport,
     requests: &[LogRequest],
     on_chunk: &mut dyn FnMut(usize, &[u8]),
-) -> Vec<Result<(), Trouble>> {
+) -> Vec<Result<(), RequestError>> {
     let limiter = ConnectionLimiter::new(requests.len());
     let on_chunk = RefCell::new(on_chunk);
     let reads = requests.iter().enumerate().map(|(index, request)| {
@@ -68,7 +66,7 @@ pub(super) async fn stream_all(
 }
 
 /// Streams a log and returns its last `limit_bytes` bytes.
-pub(super) async fn read_tail(transport: &Transport, request: &LogRequest) -> Result<Vec<u8>, Trouble> {
+pub(super) async fn read_tail(transport: &Transport, request: &LogRequest) -> Result<Vec<u8>, RequestError> {
     let mut tail: VecDeque<u8> = VecDeque::new();
     stream_one(transport, request, &mut |chunk: &[u8]| {
         let chunk = &chunk[chunk.len().saturating_sub(request.limit_bytes)..];
@@ -84,7 +82,7 @@ async fn stream_one(
     transport: &Transport,
     request: &LogRequest,
     on_chunk: &mut dyn FnMut(&[u8]),
-) -> Result<(), Trouble> {
+) -> Result<(), RequestError> {
     let response = transport.send_streaming(&request.to_api_request(), Some(LOG_MEDIA_TYPE), on_chunk).await?;
     if response.code == 200 && response.media_type == LOG_MEDIA_TYPE {
         Ok(())
@@ -93,15 +91,15 @@ async fn stream_one(
     }
 }
 
-fn to_error(response: &RawResponse, request: &LogRequest) -> Trouble {
+fn to_error(response: &RawResponse, request: &LogRequest) -> RequestError {
     let label = RequestLabel::new("get", "pods/log".to_owned(), Some(request.namespace.clone()));
-    let no_log = |message: String| Trouble::new(Reason::Absent, message);
+    let no_log = |message: String| RequestError::new(ErrorReason::Absent, message);
     match response::classify(response, &label) {
         ApiResponse::NotFound(_) => no_log(format!("pod `{}/{}` is gone", request.namespace, request.pod)),
         ApiResponse::Bare404 => not_an_api_server(),
-        ApiResponse::Value(_) => Trouble::new(Reason::CannotTell, "the answer is JSON, not a log"),
+        ApiResponse::Value(_) => RequestError::new(ErrorReason::CannotTell, "the answer is JSON, not a log"),
         // The container has not started, or has no previous instance.
-        ApiResponse::Error(error) if response.code == 400 && error.reason == Reason::Rejected => {
+        ApiResponse::Error(error) if response.code == 400 && error.reason == ErrorReason::Rejected => {
             let status = serde_json::from_slice(&response.body).ok().as_ref().and_then(response::parse_status);
             let server_message = status.map(|status| response::message_suffix(&status, &label)).unwrap_or_default();
             no_log(format!("there is no log yet{server_message}"))

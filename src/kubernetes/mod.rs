@@ -31,23 +31,22 @@ use futures_util::future::join;
 use serde_json::Value;
 use tokio::runtime::Runtime;
 
-use crate::failure::outside;
-use crate::model::live::{Reading, Scope, Trouble};
+use crate::failure::external;
+use crate::model::live::{ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
-pub use access::Access;
+pub use access::KubeOptions;
 use discovery::DiscoveryCache;
-pub use discovery::Documents;
+pub use discovery::OpenApiDocuments;
 pub use dry_run::DryRunRequest;
-pub use listing::{Listed, Listing};
-pub use log::{LogRequest, Run};
+pub use listing::{ListRequest, ListResult};
+pub use log::{ContainerInstance, LogRequest};
 use transport::Transport;
-pub use watch::Watched;
-pub use write::Created;
+pub use watch::WatchedObject;
+pub use write::CreateOutcome;
 
 /// How much of an object to read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ReadDetail
-pub enum How {
+pub enum ReadDetail {
     Whole,
     /// Only `apiVersion`, `kind` and `metadata`. The API server does not send the rest.
     MetadataOnly,
@@ -55,16 +54,13 @@ pub enum How {
 
 /// An object to read.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ReadRequest
-pub struct Wanted {
+pub struct ReadRequest {
     pub id: ObjectId,
-    // RENAME: detail
-    pub how: How,
+    pub detail: ReadDetail,
 }
 
 /// A blocking client for one API server.
-// RENAME: KubeClient
-pub struct Cluster {
+pub struct KubeClient {
     /// `None` only during `drop`.
     runtime: Option<Runtime>,
     transport: Transport,
@@ -74,10 +70,10 @@ pub struct Cluster {
     context: Option<String>,
 }
 
-impl Cluster {
+impl KubeClient {
     /// Creates a client from the kubeconfig or the pod's service account. Sends no request.
-    pub fn connect(access: &Access) -> anyhow::Result<Self> {
-        let no_runtime = |error| outside(format!("no runtime for the cluster: {error}"));
+    pub fn connect(access: &KubeOptions) -> anyhow::Result<Self> {
+        let no_runtime = |error| external(format!("no runtime for the cluster: {error}"));
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
         match access::connect(access, &runtime) {
             Ok(access::Connection { transport, description, context }) => Ok(Self {
@@ -95,14 +91,12 @@ impl Cluster {
     }
 
     /// Restarts the time limit, for callers that do other work between connecting and reading.
-    // RENAME: restart_deadline
-    pub fn start_over(&mut self) {
+    pub fn restart_deadline(&mut self) {
         self.transport.restart_deadline();
     }
 
     /// Sets the deadline for all requests from now on.
-    // RENAME: set_deadline
-    pub fn give(&mut self, time: Duration) {
+    pub fn set_deadline(&mut self, time: Duration) {
         self.transport.set_deadline(time);
     }
 
@@ -117,71 +111,77 @@ impl Cluster {
     }
 
     /// Returns the scope of each object's kind, or `None` if discovery failed or the kind is not served.
-    pub fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<Scope>> {
+    pub fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         self.block_on(self.discovery.fetch_unknown(&self.transport, ids.iter()));
-        self.scopes_so_far(ids)
+        self.cached_scopes(ids)
     }
 
     /// Like [`Self::scopes`], but sends no request.
-    // RENAME: cached_scopes
-    pub fn scopes_so_far(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<Scope>> {
+    pub fn cached_scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         let scope = |id: &ObjectId| Some(self.discovery.resource(id).ok()??.scope);
         ids.iter().map(|id| (id.clone(), scope(id))).collect()
     }
 
     /// Reads every object, each with its own result.
-    pub fn read(&self, wanted: &[Wanted]) -> BTreeMap<ObjectId, Reading> {
+    pub fn read(&self, wanted: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
         self.block_on(read::read_all(self, wanted))
     }
 
     /// Reads objects and OpenAPI v3 documents at the same time.
-    // RENAME: read_with_schemas
-    pub fn read_with(&self, wanted: &[Wanted], versions: &[String]) -> (BTreeMap<ObjectId, Reading>, Documents) {
+    pub fn read_with_schemas(
+        &self,
+        wanted: &[ReadRequest],
+        versions: &[String],
+    ) -> (BTreeMap<ObjectId, ReadResult>, OpenApiDocuments) {
         self.block_on(join(read::read_all(self, wanted), discovery::fetch_openapi_documents(&self.transport, versions)))
     }
 
     /// Returns all objects of a kind in a namespace or in the cluster.
-    pub fn list(&self, listing: &Listing) -> Listed {
-        self.lists(std::slice::from_ref(listing)).remove(0)
+    pub fn list(&self, listing: &ListRequest) -> ListResult {
+        self.list_all(std::slice::from_ref(listing)).remove(0)
     }
 
     /// Runs list requests concurrently and returns their results in the same order.
-    // RENAME: list_all
-    pub fn lists(&self, requests: &[Listing]) -> Vec<Listed> {
+    pub fn list_all(&self, requests: &[ListRequest]) -> Vec<ListResult> {
         self.block_on(listing::list_all(self, requests))
     }
 
     /// Reads objects by name and lists at the same time.
-    pub fn read_and_list(&self, wanted: &[Wanted], requests: &[Listing]) -> (BTreeMap<ObjectId, Reading>, Vec<Listed>) {
+    pub fn read_and_list(
+        &self,
+        wanted: &[ReadRequest],
+        requests: &[ListRequest],
+    ) -> (BTreeMap<ObjectId, ReadResult>, Vec<ListResult>) {
         self.block_on(join(read::read_all(self, wanted), listing::list_all(self, requests)))
     }
 
     /// Returns the last `limit_bytes` bytes of a log.
-    pub fn log(&self, request: &LogRequest) -> Result<Vec<u8>, Trouble> {
+    pub fn log(&self, request: &LogRequest) -> Result<Vec<u8>, RequestError> {
         self.block_on(log::read_tail(&self.transport, request))
     }
 
     /// Streams logs concurrently. `on_chunk` receives the index of the request and the next bytes of its log.
     /// If a result is an error, the chunks already delivered are only the start of that log.
-    // RENAME: stream_logs
-    pub fn logs(&self, requests: &[LogRequest], on_chunk: &mut dyn FnMut(usize, &[u8])) -> Vec<Result<(), Trouble>> {
+    pub fn stream_logs(
+        &self,
+        requests: &[LogRequest],
+        on_chunk: &mut dyn FnMut(usize, &[u8]),
+    ) -> Vec<Result<(), RequestError>> {
         self.block_on(log::stream_all(&self.transport, requests, on_chunk))
     }
 
     /// Returns each object as server-side apply would store it, without changing the cluster.
-    pub fn dry_run(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
+    pub fn dry_run(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
         self.block_on(dry_run::apply_all(self, requests))
     }
 
     /// Reads the OpenAPI v3 documents of API versions (`pxc.percona.com/v1`, `v1`).
-    // RENAME: openapi_documents
-    pub fn documents(&self, versions: &[String]) -> Documents {
+    pub fn openapi_documents(&self, versions: &[String]) -> OpenApiDocuments {
         self.block_on(discovery::fetch_openapi_documents(&self.transport, versions))
     }
 
     /// Blocks until one of the objects changes, or for `max_wait`. Without permission to watch, it waits the full time.
-    // RENAME: wait_for_change
-    pub fn changed(&self, watched: &[Watched], max_wait: Duration) {
+    pub fn wait_for_change(&self, watched: &[WatchedObject], max_wait: Duration) {
         self.block_on(watch::wait_for_change(self, watched, max_wait));
     }
 
@@ -189,7 +189,7 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the request does. After a broken connection, the object may have been created anyway.
-    pub fn create(&self, id: &ObjectId, object: &Value) -> Result<Created, Trouble> {
+    pub fn create(&self, id: &ObjectId, object: &Value) -> Result<CreateOutcome, RequestError> {
         self.block_on(write::create(self, id, object))
     }
 
@@ -197,13 +197,12 @@ impl Cluster {
     ///
     /// # Errors
     /// Fails if the object does not exist or the request fails.
-    pub fn annotate(&self, id: &ObjectId, name: &str, value: &str) -> Result<(), Trouble> {
+    pub fn annotate(&self, id: &ObjectId, name: &str, value: &str) -> Result<(), RequestError> {
         self.block_on(write::annotate(self, id, name, value))
     }
 
     /// Returns the number of requests sent so far, including retries.
-    // RENAME: request_count
-    pub fn requests(&self) -> usize {
+    pub fn request_count(&self) -> usize {
         self.transport.sent()
     }
 
@@ -212,7 +211,7 @@ impl Cluster {
     }
 }
 
-impl Drop for Cluster {
+impl Drop for KubeClient {
     fn drop(&mut self) {
         // A normal drop would wait for a DNS lookup or a credential plugin that hangs.
         if let Some(runtime) = self.runtime.take() {

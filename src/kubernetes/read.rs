@@ -11,10 +11,10 @@ use kube::core::response::StatusDetails;
 use super::locate::{self, ObjectAddress};
 use super::response::{ApiResponse, not_an_api_server};
 use super::transport::{ApiRequest, ConnectionLimiter, Transport, run_concurrently};
-use super::{Cluster, How, Wanted, batch};
-use crate::model::live::{Absence, Reading, Reason, Trouble};
+use super::{KubeClient, ReadDetail, ReadRequest, batch};
+use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 use crate::redact::Redactor;
 
 const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
@@ -22,20 +22,20 @@ const ACCEPT_METADATA: &str = "application/json;as=PartialObjectMetadata;g=meta.
 /// A request whose URL has been resolved.
 #[derive(Clone)]
 pub(super) struct ObjectToRead<'a> {
-    pub(super) wanted: &'a Wanted,
+    pub(super) wanted: &'a ReadRequest,
     pub(super) address: ObjectAddress,
 }
 
 struct ReadOutcome<'a> {
-    wanted: &'a Wanted,
+    wanted: &'a ReadRequest,
     /// `None` if no request could be sent.
     address: Option<ObjectAddress>,
-    reading: Reading,
+    reading: ReadResult,
     /// Whether the result may be caused by a wrong assumption about the kind's URL.
     needs_discovery: bool,
 }
 
-pub(super) async fn read_all(client: &Cluster, requests: &[Wanted]) -> BTreeMap<ObjectId, Reading> {
+pub(super) async fn read_all(client: &KubeClient, requests: &[ReadRequest]) -> BTreeMap<ObjectId, ReadResult> {
     client.discovery.fetch_unknown(&client.transport, requests.iter().map(|wanted| &wanted.id)).await;
 
     let outcomes = read_once(client, requests).await;
@@ -47,7 +47,7 @@ pub(super) async fn read_all(client: &Cluster, requests: &[Wanted]) -> BTreeMap<
     let mut results = BTreeMap::new();
     for outcome in outcomes {
         let result = match outcome.namespace_if_absent() {
-            Some(namespace) if missing.contains(namespace) => Reading::Absent(Absence::Namespace),
+            Some(namespace) if missing.contains(namespace) => ReadResult::Absent(Absence::Namespace),
             _ => outcome.reading,
         };
         results.insert(outcome.wanted.id.clone(), result);
@@ -56,14 +56,14 @@ pub(super) async fn read_all(client: &Cluster, requests: &[Wanted]) -> BTreeMap<
 }
 
 /// Reads each object from a batch or by name, without running discovery.
-async fn read_once<'a>(client: &Cluster, requests: &'a [Wanted]) -> Vec<ReadOutcome<'a>> {
+async fn read_once<'a>(client: &KubeClient, requests: &'a [ReadRequest]) -> Vec<ReadOutcome<'a>> {
     let mut outcomes = Vec::new();
     let mut objects = Vec::new();
     for wanted in requests {
         match locate::object(client, &wanted.id) {
             Ok(Some(address)) => objects.push(ObjectToRead { wanted, address }),
-            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, Reading::Absent(Absence::Kind))),
-            Err(error) => outcomes.push(ReadOutcome::without_address(wanted, Reading::Unread(error))),
+            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, ReadResult::Absent(Absence::Kind))),
+            Err(error) => outcomes.push(ReadOutcome::without_address(wanted, ReadResult::Unread(error))),
         }
     }
 
@@ -81,7 +81,7 @@ async fn read_once<'a>(client: &Cluster, requests: &'a [Wanted]) -> Vec<ReadOutc
             Some(value) => outcomes.push(ReadOutcome {
                 wanted: object.wanted,
                 address: Some(object.address),
-                reading: Reading::Found(value),
+                reading: ReadResult::Found(value),
                 needs_discovery: false,
             }),
             None => missed.push(object),
@@ -97,7 +97,7 @@ async fn read_by_name<'a>(transport: &Transport, objects: Vec<ObjectToRead<'a>>)
 }
 
 /// Runs discovery for the kinds of `unconfirmed`, and reads an object again if its URL turns out to be different.
-async fn retry_after_discovery<'a>(client: &Cluster, unconfirmed: Vec<ReadOutcome<'a>>) -> Vec<ReadOutcome<'a>> {
+async fn retry_after_discovery<'a>(client: &KubeClient, unconfirmed: Vec<ReadOutcome<'a>>) -> Vec<ReadOutcome<'a>> {
     let versions = unconfirmed.iter().map(|outcome| outcome.wanted.id.api_version());
     client.discovery.fetch(&client.transport, versions).await;
 
@@ -109,7 +109,7 @@ async fn retry_after_discovery<'a>(client: &Cluster, unconfirmed: Vec<ReadOutcom
             Ok(Some(address)) if previous.address.as_ref().is_some_and(|assumed| assumed.path != address.path) => {
                 retries.push(ObjectToRead { wanted, address });
             }
-            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, Reading::Absent(Absence::Kind))),
+            Ok(None) => outcomes.push(ReadOutcome::without_address(wanted, ReadResult::Absent(Absence::Kind))),
             _ => outcomes.push(previous),
         }
     }
@@ -119,22 +119,23 @@ async fn retry_after_discovery<'a>(client: &Cluster, unconfirmed: Vec<ReadOutcom
 
 async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome<'a> {
     let ObjectToRead { wanted, address } = object;
-    let accept = if wanted.how == How::MetadataOnly { ACCEPT_METADATA } else { "application/json" };
+    let accept = if wanted.detail == ReadDetail::MetadataOnly { ACCEPT_METADATA } else { "application/json" };
     let request = ApiRequest { accept, ..ApiRequest::get(address.path.as_str()) };
-    let unread = Reading::Unread;
+    let unread = ReadResult::Unread;
     let (reading, needs_discovery) =
         match transport.execute(&request, &address.label("get", &wanted.id, Redactor::default())).await {
-            ApiResponse::Value(value) => {
-                (address.validate_object(value, &wanted.id, wanted.how).map_or_else(unread, Reading::Found), false)
-            }
+            ApiResponse::Value(value) => (
+                address.validate_object(value, &wanted.id, wanted.detail).map_or_else(unread, ReadResult::Found),
+                false,
+            ),
             ApiResponse::NotFound(details) => match classify_not_found(&details, &wanted.id, &address) {
-                Ok(absence) => (Reading::Absent(absence), false),
+                Ok(absence) => (ReadResult::Absent(absence), false),
                 Err(error) => (unread(error), true),
             },
             ApiResponse::Bare404 => (unread(not_an_api_server()), true),
             // Authorization comes first, so a kind that is not served can also result in a 403.
             ApiResponse::Error(error) => {
-                let is_forbidden = error.reason == Reason::Forbidden;
+                let is_forbidden = error.reason == ErrorReason::Forbidden;
                 (unread(error), is_forbidden)
             }
         };
@@ -143,13 +144,13 @@ async fn get<'a>(transport: &Transport, object: ObjectToRead<'a>) -> ReadOutcome
 }
 
 impl<'a> ReadOutcome<'a> {
-    fn without_address(wanted: &'a Wanted, reading: Reading) -> Self {
+    fn without_address(wanted: &'a ReadRequest, reading: ReadResult) -> Self {
         Self { wanted, address: None, reading, needs_discovery: false }
     }
 
     fn namespace_if_absent(&self) -> Option<&String> {
         match self.reading {
-            Reading::Absent(Absence::Object) => self.address.as_ref()?.namespace.as_ref(),
+            ReadResult::Absent(Absence::Object) => self.address.as_ref()?.namespace.as_ref(),
             _ => None,
         }
     }
@@ -160,7 +161,7 @@ pub(super) fn classify_not_found(
     details: &StatusDetails,
     id: &ObjectId,
     address: &ObjectAddress,
-) -> Result<Absence, Trouble> {
+) -> Result<Absence, RequestError> {
     let plural = address.resource.split('.').next().unwrap_or_default();
     if details.kind == plural && details.name == id.name && details.group == id.group {
         return Ok(Absence::Object);
@@ -168,14 +169,17 @@ pub(super) fn classify_not_found(
     if details.kind == "namespaces" && details.group.is_empty() && Some(&details.name) == address.namespace.as_ref() {
         return Ok(Absence::Namespace);
     }
-    Err(Trouble::new(Reason::CannotTell, "the API server reports that something else is missing, not the object"))
+    Err(RequestError::new(
+        ErrorReason::CannotTell,
+        "the API server reports that something else is missing, not the object",
+    ))
 }
 
 /// Returns the namespaces of absent objects that are confirmed to be missing too. Failed lookups are ignored.
 async fn missing_namespaces(transport: &Transport, outcomes: &[ReadOutcome<'_>]) -> BTreeSet<String> {
     let names: BTreeSet<&String> = outcomes.iter().filter_map(ReadOutcome::namespace_if_absent).collect();
     let lookups = names.into_iter().map(|name| async move {
-        let response = transport.get(&format!("/api/v1/namespaces/{}", segment(name))).await;
+        let response = transport.get(&format!("/api/v1/namespaces/{}", encode_segment(name))).await;
         let is_missing =
             matches!(response, ApiResponse::NotFound(details) if details.kind == "namespaces" && details.name == *name);
         is_missing.then(|| name.clone())

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::forbidden;
 use super::transport::RawResponse;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::redact::Redactor;
 
 const MAX_MESSAGE_CHARS: usize = 600;
@@ -47,23 +47,26 @@ pub(super) enum ApiResponse {
     NotFound(Box<StatusDetails>),
     /// A 404 without such details. Either the kind is not served, or the response is not from an API server.
     Bare404,
-    Error(Trouble),
+    Error(RequestError),
 }
 
 impl ApiResponse {
     /// Returns the JSON value, and treats a 404 as an error.
-    pub(super) fn into_value(self, not_found_message: &str) -> Result<Value, Trouble> {
+    pub(super) fn into_value(self, not_found_message: &str) -> Result<Value, RequestError> {
         match self {
             Self::Value(value) => Ok(value),
             Self::Error(error) => Err(error),
-            Self::NotFound(_) | Self::Bare404 => Err(Trouble::new(Reason::CannotTell, not_found_message)),
+            Self::NotFound(_) | Self::Bare404 => Err(RequestError::new(ErrorReason::CannotTell, not_found_message)),
         }
     }
 }
 
-pub(super) fn not_an_api_server() -> Trouble {
-    Trouble::new(Reason::CannotTell, "got 404: the configured server does not look like a Kubernetes API server")
-        .hint("`server` and `proxy-url` of the cluster in the kubeconfig")
+pub(super) fn not_an_api_server() -> RequestError {
+    RequestError::new(
+        ErrorReason::CannotTell,
+        "got 404: the configured server does not look like a Kubernetes API server",
+    )
+    .hint("`server` and `proxy-url` of the cluster in the kubeconfig")
 }
 
 pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiResponse {
@@ -82,7 +85,7 @@ pub(super) fn classify(response: &RawResponse, label: &RequestLabel) -> ApiRespo
 
 /// Returns the server's message as `: MESSAGE` for appending to an error, or nothing if it must not be quoted.
 pub(super) fn message_suffix(status: &Status, label: &RequestLabel) -> String {
-    let line = label.redactor.line(&status.message, MAX_MESSAGE_CHARS);
+    let line = label.redactor.single_line(&status.message, MAX_MESSAGE_CHARS);
     if label.may_quote_server && !line.is_empty() { format!(": {line}") } else { String::new() }
 }
 
@@ -93,11 +96,13 @@ pub(super) fn parse_status(value: &Value) -> Option<Status> {
     serde_json::from_value(value.clone()).ok()
 }
 
-fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> Trouble {
+fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabel) -> RequestError {
     let server_message = status.map(|status| message_suffix(status, label)).unwrap_or_default();
     match (response.code, status) {
-        (401, _) => Trouble::new(Reason::Unauthorized, "the token or certificate is missing, wrong or expired")
-            .hint("log in again, then: kubectl auth whoami"),
+        (401, _) => {
+            RequestError::new(ErrorReason::Unauthorized, "the token or certificate is missing, wrong or expired")
+                .hint("log in again, then: kubectl auth whoami")
+        }
         (403, Some(status)) => forbidden::explain(status, &server_message, label),
         (409, Some(status)) => conflict(status, &server_message, label),
         (400 | 422, Some(status)) => rejected(status, &server_message, label),
@@ -108,23 +113,26 @@ fn to_error(response: &RawResponse, status: Option<&Status>, label: &RequestLabe
         (429, _) => {
             let wait =
                 response.retry_after.map(|wait| format!(" and asks for {} s", wait.as_secs())).unwrap_or_default();
-            Trouble::new(Reason::CannotTell, format!("the API server is throttling requests (429){wait}"))
+            RequestError::new(ErrorReason::CannotTell, format!("the API server is throttling requests (429){wait}"))
         }
-        (200 | 201, Some(_)) => Trouble::new(Reason::CannotTell, "the answer is a status, not an object"),
-        (code, Some(_)) => Trouble::new(Reason::CannotTell, format!("the API server failed ({code}){server_message}")),
+        (200 | 201, Some(_)) => RequestError::new(ErrorReason::CannotTell, "the answer is a status, not an object"),
+        (code, Some(_)) => {
+            RequestError::new(ErrorReason::CannotTell, format!("the API server failed ({code}){server_message}"))
+        }
         (code, None) => unexpected_response(code, &response.media_type),
     }
 }
 
 /// Describes a response that is neither an object nor a `Status`.
-fn unexpected_response(code: u16, media_type: &str) -> Trouble {
+fn unexpected_response(code: u16, media_type: &str) -> RequestError {
     let message = match (code, media_type) {
         (300..=399, _) => format!("the answer is a redirect ({code}), so it is not from an API server"),
         (200 | 201, "application/json") => "the answer is not a complete JSON object".to_owned(),
         (_, "") => format!("the answer ({code}) has no media type, so it is not from an API server"),
         _ => format!("the answer ({code}) is `{media_type}`, so it is not from an API server"),
     };
-    Trouble::new(Reason::CannotTell, message).hint("`server` and `proxy-url` of the cluster in the kubeconfig")
+    RequestError::new(ErrorReason::CannotTell, message)
+        .hint("`server` and `proxy-url` of the cluster in the kubeconfig")
 }
 
 fn causes(status: &Status) -> impl Iterator<Item = &StatusCause> {
@@ -132,13 +140,13 @@ fn causes(status: &Status) -> impl Iterator<Item = &StatusCause> {
 }
 
 /// Describes a 409, naming the field managers that own the conflicting fields.
-fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Trouble {
+fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
     let describe_owner = |cause: &StatusCause| {
         let manager = cause.message.strip_prefix("conflict with ").unwrap_or(&cause.message).replace('"', "`");
         format!(
             "{} owns `{}`",
-            label.redactor.line(&manager, MAX_MESSAGE_CHARS),
-            label.redactor.line(&cause.field, MAX_MESSAGE_CHARS)
+            label.redactor.single_line(&manager, MAX_MESSAGE_CHARS),
+            label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS)
         )
     };
     let owners: Vec<String> =
@@ -147,14 +155,14 @@ fn conflict(status: &Status, server_message: &str, label: &RequestLabel) -> Trou
         [] => format!("the object changed in the meantime, or already exists{server_message}"),
         owners => format!("other field managers own what would change: {}", owners.join(", ")),
     };
-    Trouble::new(Reason::Conflict, message)
+    RequestError::new(ErrorReason::Conflict, message)
 }
 
 /// Describes a failed validation. The hint lists the invalid fields.
-fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> Trouble {
+fn rejected(status: &Status, server_message: &str, label: &RequestLabel) -> RequestError {
     let rejected_by = if status.message.contains("admission webhook") { "a webhook" } else { "the API server" };
-    let error = Trouble::new(Reason::Rejected, format!("{rejected_by} rejects the object{server_message}"));
-    let fields = causes(status).map(|cause| label.redactor.line(&cause.field, MAX_MESSAGE_CHARS));
+    let error = RequestError::new(ErrorReason::Rejected, format!("{rejected_by} rejects the object{server_message}"));
+    let fields = causes(status).map(|cause| label.redactor.single_line(&cause.field, MAX_MESSAGE_CHARS));
     let fields: Vec<String> = fields.filter(|field| !field.is_empty() && field != "<nil>").collect();
     if fields.is_empty() { error } else { error.hint(format!("`{}` in Git", fields.join("`, `"))) }
 }

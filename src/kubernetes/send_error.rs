@@ -3,12 +3,12 @@
 use kube::Error;
 
 use super::config_error;
-use crate::http_client::{self, Broken};
-use crate::model::live::{Reason, Trouble};
+use crate::http_client::{self, ConnectionError};
+use crate::model::live::{ErrorReason, RequestError};
 
 #[derive(Debug)]
 pub(super) struct SendError {
-    pub(super) error: Trouble,
+    pub(super) error: RequestError,
     /// Whether a retry may succeed.
     pub(super) is_transient: bool,
 }
@@ -16,17 +16,20 @@ pub(super) struct SendError {
 pub(super) fn from_kube_error(error: &Error, server: &str) -> SendError {
     if let Error::Auth(error) = error {
         let failure = config_error::from_auth_error(error, None);
-        let error = Trouble { reason: Reason::Unauthorized, fact: failure.fact, hint: failure.hint };
+        let error = RequestError { reason: ErrorReason::Unauthorized, message: failure.message, hint: failure.hint };
         return SendError { error, is_transient: false };
     }
-    let (cause, message) = http_client::unsent(error, server, "is not in the kubeconfig");
-    let mut error = Trouble::new(Reason::Unreachable, message);
-    if cause == Broken::Certificate {
+    let (cause, message) = http_client::classify_connection_error(error, server, "is not in the kubeconfig");
+    let mut error = RequestError::new(ErrorReason::Unreachable, message);
+    if cause == ConnectionError::Certificate {
         error = error.hint("`certificate-authority-data` and `server` of the cluster in the kubeconfig");
     }
-    SendError { error, is_transient: matches!(cause, Broken::Handshake | Broken::Cut) }
+    SendError { error, is_transient: matches!(cause, ConnectionError::Handshake | ConnectionError::Interrupted) }
 }
 
 pub(super) fn connection_lost(server: &str) -> SendError {
-    SendError { error: Trouble::new(Reason::Unreachable, http_client::cut(server)), is_transient: true }
+    SendError {
+        error: RequestError::new(ErrorReason::Unreachable, http_client::interrupted_message(server)),
+        is_transient: true,
+    }
 }

@@ -12,10 +12,10 @@ use serde_json::Value;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout, timeout_at};
 
-use super::access::Access;
+use super::access::KubeOptions;
 use super::response::{self, ApiResponse, RequestLabel};
 use super::send_error::{self, SendError};
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::Hint;
 
 pub(super) const MAX_IN_FLIGHT: usize = 32;
@@ -79,7 +79,7 @@ pub(super) struct Transport {
 }
 
 impl Transport {
-    pub(super) fn new(client: Client, server: String, started: Instant, access: &Access) -> Self {
+    pub(super) fn new(client: Client, server: String, started: Instant, access: &KubeOptions) -> Self {
         let time_limit = access.deadline;
         let request_timeout = access.request_timeout;
         Self {
@@ -117,7 +117,7 @@ impl Transport {
     }
 
     /// Sends a request, and retries transient failures while time remains.
-    pub(super) async fn send(&self, request: &ApiRequest) -> Result<RawResponse, Trouble> {
+    pub(super) async fn send(&self, request: &ApiRequest) -> Result<RawResponse, RequestError> {
         self.send_streaming(request, None, &mut |_| {}).await
     }
 
@@ -128,7 +128,7 @@ impl Transport {
         request: &ApiRequest,
         media_type: Option<&str>,
         on_chunk: &mut ChunkHandler<'_>,
-    ) -> Result<RawResponse, Trouble> {
+    ) -> Result<RawResponse, RequestError> {
         let now = Instant::now();
         if now >= self.deadline {
             return Err(self.timeout_error());
@@ -164,7 +164,8 @@ impl Transport {
         if head.code != 200 || media_type != Some(head.media_type.as_str()) {
             let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await.map_err(|error| {
                 let message = format!("the answer is larger than {} MiB", MAX_RESPONSE_BYTES >> 20);
-                let too_large = SendError { error: Trouble::new(Reason::CannotTell, message), is_transient: false };
+                let too_large =
+                    SendError { error: RequestError::new(ErrorReason::CannotTell, message), is_transient: false };
                 if error.is::<LengthLimitError>() { too_large } else { send_error::connection_lost(&self.server) }
             })?;
             return Ok(RawResponse { body: body.to_bytes().into(), ..head });
@@ -196,7 +197,7 @@ impl Transport {
         };
         let http_request = http_request.map_err(|error| {
             let message = format!("cannot create a request for `{}`: {error}", request.path);
-            SendError { error: Trouble::new(Reason::CannotTell, message), is_transient: false }
+            SendError { error: RequestError::new(ErrorReason::CannotTell, message), is_transient: false }
         })?;
         let response =
             self.client.send(http_request).await.map_err(|error| send_error::from_kube_error(&error, &self.server))?;
@@ -210,16 +211,16 @@ impl Transport {
     }
 
     /// Reports whichever limit was exceeded: the overall one or that of the request.
-    fn timeout_error(&self) -> Trouble {
+    fn timeout_error(&self) -> RequestError {
         if Instant::now() >= self.deadline {
             let seconds = self.time_limit.as_secs_f64();
             let message = format!("it was not read within the time limit for all reads, {seconds} s");
             let longer = Hint::flag("--timeout", 2 * self.time_limit.as_secs().max(1));
-            return Trouble::new(Reason::TimedOut, message).hint(longer);
+            return RequestError::new(ErrorReason::TimedOut, message).hint(longer);
         }
         let message =
             format!("`{}` did not answer completely within {} s", self.server, self.request_timeout.as_secs_f64());
-        Trouble::new(Reason::TimedOut, message)
+        RequestError::new(ErrorReason::TimedOut, message)
     }
 }
 

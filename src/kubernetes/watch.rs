@@ -12,38 +12,36 @@ use http_body_util::BodyExt as _;
 use serde_json::Value;
 use tokio::time::timeout;
 
-use super::Cluster;
+use super::KubeClient;
 use super::locate;
 use super::transport::{ApiRequest, Transport};
 use crate::model::object::ObjectId;
-use crate::model::percent::segment;
+use crate::model::percent::encode_segment;
 
 const MAX_EVENT_BYTES: usize = 8 << 20;
 
 /// An object to watch.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: WatchedObject
-pub struct Watched {
+pub struct WatchedObject {
     pub id: ObjectId,
     /// The `metadata.resourceVersion` that the caller has already seen.
     pub version: String,
 }
 
-impl Watched {
+impl WatchedObject {
     /// Returns `None` if `object` has no resource version.
-    // RENAME: from_object
-    pub fn of(id: &ObjectId, object: &Value) -> Option<Self> {
+    pub fn from_object(id: &ObjectId, object: &Value) -> Option<Self> {
         let version = object.pointer("/metadata/resourceVersion")?.as_str()?;
         Some(Self { id: id.clone(), version: version.to_owned() })
     }
 }
 
 /// Returns when one of the objects changes, or after `max_wait`.
-pub(super) async fn wait_for_change(client: &Cluster, objects: &[Watched], max_wait: Duration) {
+pub(super) async fn wait_for_change(client: &KubeClient, objects: &[WatchedObject], max_wait: Duration) {
     let _wait = tracing::info_span!("wait for a change", at_most = ?max_wait);
     let watches = objects.iter().filter_map(|watched| {
         let address = locate::object(client, &watched.id).ok()??;
-        let name = segment(&watched.id.name);
+        let name = encode_segment(&watched.id.name);
         let seconds = max_wait.as_secs() + 1;
         // No `resourceVersion` is sent, because that of an object that rarely changes may have expired.
         let query = format!("watch=true&fieldSelector=metadata.name%3D{name}&timeoutSeconds={seconds}");

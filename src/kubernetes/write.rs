@@ -9,25 +9,22 @@ use super::locate::{self, ObjectAddress};
 use super::read::classify_not_found;
 use super::response::{self, ApiResponse, not_an_api_server};
 use super::transport::ApiRequest;
-use super::{Cluster, How};
-use crate::model::live::{Absence, Reason, Trouble};
+use super::{KubeClient, ReadDetail};
+use crate::model::live::{Absence, ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::redact::Redactor;
 
 const FIELD_MANAGER: &str = "leeward";
 
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: CreateOutcome
-pub enum Created {
+pub enum CreateOutcome {
     /// The new object, as the API server stored it.
-    // RENAME: Created
-    Now(Value),
+    Created(Value),
     /// An object with this name exists and was left unchanged.
-    // RENAME: AlreadyExists
-    Before,
+    AlreadyExists,
 }
 
-pub(super) async fn create(client: &Cluster, id: &ObjectId, object: &Value) -> Result<Created, Trouble> {
+pub(super) async fn create(client: &KubeClient, id: &ObjectId, object: &Value) -> Result<CreateOutcome, RequestError> {
     let address = discover_address(client, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.collection_path());
     let request = ApiRequest { allows_retry: false, ..ApiRequest::with_body("POST", path, "application/json", object) };
@@ -35,20 +32,22 @@ pub(super) async fn create(client: &Cluster, id: &ObjectId, object: &Value) -> R
 
     let status: Option<Value> = serde_json::from_slice(&response.body).ok().filter(|_| response.code == 409);
     if status.is_some_and(|status| status["kind"] == "Status" && status["reason"] == "AlreadyExists") {
-        return Ok(Created::Before);
+        return Ok(CreateOutcome::AlreadyExists);
     }
-    match response::classify(&response, &address.label("create", id, Redactor::sent(object))) {
-        ApiResponse::Value(value) => address.validate_object(value, id, How::Whole).map(Created::Now),
+    match response::classify(&response, &address.label("create", id, Redactor::for_request(object))) {
+        ApiResponse::Value(value) => address.validate_object(value, id, ReadDetail::Whole).map(CreateOutcome::Created),
         ApiResponse::Error(error) => Err(error),
         ApiResponse::Bare404 => Err(not_an_api_server()),
         ApiResponse::NotFound(details) => Err(match classify_not_found(&details, id, &address)? {
             Absence::Namespace => missing_namespace(address.namespace.as_deref().unwrap_or_default()),
-            Absence::Object | Absence::Kind => Trouble::new(Reason::CannotTell, "it was deleted while it was created"),
+            Absence::Object | Absence::Kind => {
+                RequestError::new(ErrorReason::CannotTell, "it was deleted while it was created")
+            }
         }),
     }
 }
 
-pub(super) async fn annotate(client: &Cluster, id: &ObjectId, name: &str, value: &str) -> Result<(), Trouble> {
+pub(super) async fn annotate(client: &KubeClient, id: &ObjectId, name: &str, value: &str) -> Result<(), RequestError> {
     let address = discover_address(client, id).await?;
     let path = format!("{}?fieldManager={FIELD_MANAGER}", address.path);
     let patch = json!({"metadata": {"annotations": {name: value}}});
@@ -60,12 +59,12 @@ pub(super) async fn annotate(client: &Cluster, id: &ObjectId, name: &str, value:
         ApiResponse::Value(_) => Ok(()),
         ApiResponse::Error(error) => Err(error),
         ApiResponse::Bare404 => Err(not_an_api_server()),
-        ApiResponse::NotFound(_) => Err(Trouble::new(Reason::Absent, format!("`{id}` does not exist"))),
+        ApiResponse::NotFound(_) => Err(RequestError::new(ErrorReason::Absent, format!("`{id}` does not exist"))),
     }
 }
 
 /// Runs discovery even for known kinds, because a write should not rely on an assumed URL.
-async fn discover_address(client: &Cluster, id: &ObjectId) -> Result<ObjectAddress, Trouble> {
+async fn discover_address(client: &KubeClient, id: &ObjectId) -> Result<ObjectAddress, RequestError> {
     client.discovery.fetch(&client.transport, [id.api_version()].into_iter()).await;
     locate::object(client, id)?.ok_or_else(|| locate::not_served(id))
 }

@@ -15,9 +15,9 @@ use super::request::{RequestSigner, S3Request};
 use super::response::{Exchange, RequestKind};
 use super::send::{build_client, send, send_and_read};
 use super::sign::query;
-use super::{Keys, Place, block_on};
+use super::{S3Credentials, S3Location, block_on};
 use crate::failure::Failure;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Hint, placeholder};
 
 /// The display name of every access key that leeward creates.
@@ -27,10 +27,9 @@ const MAX_RESPONSE_BYTES: usize = 1 << 20;
 const NOT_A_USER_CODES: [&str; 2] = ["XMinioIAMActionNotAllowed", "XMinioAdminNoSuchUser"];
 
 /// A MinIO server together with credentials that may manage its keys.
-// RENAME: MinioAdmin
-pub struct Admin<'a> {
-    location: &'a Place,
-    keys: &'a Keys,
+pub struct MinioAdmin<'a> {
+    location: &'a S3Location,
+    keys: &'a S3Credentials,
     deadline: Instant,
     now: Timestamp,
 }
@@ -50,13 +49,17 @@ struct AdminResponse {
     body: Vec<u8>,
 }
 
-impl<'a> Admin<'a> {
+impl<'a> MinioAdmin<'a> {
     /// Checks that the server of `location` is MinIO and returns a client for it.
     ///
     /// # Errors
     /// Fails if the server is not MinIO, is not ready, or does not respond.
-    // RENAME: connect
-    pub fn of(location: &'a Place, keys: &'a Keys, timeout: Duration, now: Timestamp) -> Result<Self, Trouble> {
+    pub fn connect(
+        location: &'a S3Location,
+        keys: &'a S3Credentials,
+        timeout: Duration,
+        now: Timestamp,
+    ) -> Result<Self, RequestError> {
         let admin = Self { location, keys, deadline: Instant::now() + timeout, now };
         let health = |signer: &RequestSigner| {
             let url = signer.base.join("/minio/health/live").expect("the path is a constant");
@@ -64,17 +67,26 @@ impl<'a> Admin<'a> {
         };
         match admin.send(health)?.status {
             200 => Ok(admin),
-            status @ 500.. => Err(Trouble::new(Reason::CannotTell, format!("the storage is not ready ({status})"))),
-            _ => Err(Trouble::new(Reason::NotModelled, "the storage is no MinIO, so leeward cannot make keys there")),
+            status @ 500.. => {
+                Err(RequestError::new(ErrorReason::CannotTell, format!("the storage is not ready ({status})")))
+            }
+            _ => Err(RequestError::new(
+                ErrorReason::NotModelled,
+                "the storage is no MinIO, so leeward cannot make keys there",
+            )),
         }
     }
 
     /// Creates an access key with an inline policy.
     ///
     /// # Errors
-    /// After [`Reason::Rejected`] or [`Reason::Forbidden`], the key was not created. After other errors, it may exist.
-    // RENAME: create_key
-    pub fn create(&self, keys: &Keys, policy: &Value, expires: Option<Timestamp>) -> Result<(), Trouble> {
+    /// After [`ErrorReason::Rejected`] or [`ErrorReason::Forbidden`], the key was not created. After other errors, it may exist.
+    pub fn create_key(
+        &self,
+        keys: &S3Credentials,
+        policy: &Value,
+        expires: Option<Timestamp>,
+    ) -> Result<(), RequestError> {
         let mut account = json!({
             "accessKey": keys.access.expose_secret(),
             "secretKey": keys.secret.expose_secret(),
@@ -91,8 +103,7 @@ impl<'a> Admin<'a> {
     ///
     /// # Errors
     /// Fails if the server does not confirm the change.
-    // RENAME: set_policy
-    pub fn allow(&self, keys: &Keys, policy: &Value) -> Result<(), Trouble> {
+    pub fn set_policy(&self, keys: &S3Credentials, policy: &Value) -> Result<(), RequestError> {
         let fields = [("accessKey", keys.access.expose_secret())];
         let change = json!({"newPolicy": policy});
         self.call(Method::POST, "update-service-account", &fields, Some(&change))?.into_body().map(drop)
@@ -102,47 +113,44 @@ impl<'a> Admin<'a> {
     ///
     /// # Errors
     /// Fails if the key has no inline policy, or if the server rejects the new one.
-    pub fn extend_policy(&self, keys: &Keys, addition: &Value) -> Result<(), Trouble> {
+    pub fn extend_policy(&self, keys: &S3Credentials, addition: &Value) -> Result<(), RequestError> {
         let mut policy =
             self.service_account(keys.access.expose_secret())?.as_ref().and_then(inline_policy).unwrap_or_default();
         let Some(statements) = policy.get_mut("Statement").and_then(Value::as_array_mut) else {
-            return Err(Trouble::new(Reason::Rejected, "the key has no policy of its own"));
+            return Err(RequestError::new(ErrorReason::Rejected, "the key has no policy of its own"));
         };
 
         statements.extend(addition["Statement"].as_array().into_iter().flatten().cloned());
-        self.allow(keys, &policy)
+        self.set_policy(keys, &policy)
     }
 
     /// Returns the account of an old key that is to be disabled.
     ///
     /// # Errors
     /// Fails if the account cannot be disabled, or if `new_key` would stop with it.
-    pub fn find_account(&self, old_key: &SecretString, new_key: &SecretString) -> Result<Account, Trouble> {
+    pub fn find_account(&self, old_key: &SecretString, new_key: &SecretString) -> Result<Account, RequestError> {
         let access = old_key.expose_secret();
         if !self.is_user(access)? {
             let Some(account) = self.service_account(access)? else {
                 let message = "the old key is that of the storage's root user, which only a new password ends";
-                return Err(
-                    Trouble::new(Reason::Rejected, message).hint("change MINIO_ROOT_PASSWORD and restart the server")
-                );
+                return Err(RequestError::new(ErrorReason::Rejected, message)
+                    .hint("change MINIO_ROOT_PASSWORD and restart the server"));
             };
             return Ok(Account::AccessKey { policy: inline_policy(&account) });
         }
 
         if access == self.keys.access.expose_secret() {
             let message = "the old key is that of the admin credentials, which cannot disable themselves";
-            return Err(
-                Trouble::new(Reason::Rejected, message).hint(Hint::flag("--admin-credentials", placeholder("FILE")))
-            );
+            return Err(RequestError::new(ErrorReason::Rejected, message)
+                .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         }
 
         let listing = self.decrypt(self.call(Method::GET, "list-service-accounts", &[("user", access)], None)?)?;
         let active_keys = read_active_keys(&listing, self.now).ok_or_else(unreadable_response)?;
         if active_keys.iter().any(|key| key.expose_secret() == new_key.expose_secret()) {
             let message = "the new key belongs to the user that has the old one, and would stop with it";
-            return Err(
-                Trouble::new(Reason::Rejected, message).hint(Hint::flag("--admin-credentials", placeholder("FILE")))
-            );
+            return Err(RequestError::new(ErrorReason::Rejected, message)
+                .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         }
         Ok(Account::User { active_keys })
     }
@@ -151,7 +159,7 @@ impl<'a> Admin<'a> {
     ///
     /// # Errors
     /// Fails if the server does not confirm the change. The key may then still be active.
-    pub fn disable(&self, key: &SecretString, account: &Account) -> Result<(), Trouble> {
+    pub fn disable(&self, key: &SecretString, account: &Account) -> Result<(), RequestError> {
         let name = ("accessKey", key.expose_secret());
         let Account::AccessKey { policy } = account else {
             return self
@@ -172,19 +180,19 @@ impl<'a> Admin<'a> {
     ///
     /// # Errors
     /// Fails if the server rejects the request or does not respond.
-    pub fn make_bucket(&self) -> Result<(), Trouble> {
+    pub fn make_bucket(&self) -> Result<(), RequestError> {
         let response = self.send(RequestSigner::make_bucket)?;
         if response.code == "BucketAlreadyOwnedByYou" { Ok(()) } else { response.into_body().map(drop) }
     }
 
     /// Returns whether an access key is the name of a user other than root.
-    fn is_user(&self, access: &str) -> Result<bool, Trouble> {
+    fn is_user(&self, access: &str) -> Result<bool, RequestError> {
         let response = self.call(Method::GET, "user-info", &[("accessKey", access)], None)?;
         if NOT_A_USER_CODES.contains(&response.code.as_str()) { Ok(false) } else { response.into_body().map(|_| true) }
     }
 
     /// Fetches a service account. Returns `None` if the key is unknown or belongs to the root user.
-    fn service_account(&self, access: &str) -> Result<Option<Value>, Trouble> {
+    fn service_account(&self, access: &str) -> Result<Option<Value>, RequestError> {
         let response = self.call(Method::GET, "info-service-account", &[("accessKey", access)], None)?;
         if response.code == "XMinioInvalidIAMCredentials" {
             return Ok(None);
@@ -193,7 +201,7 @@ impl<'a> Admin<'a> {
     }
 
     /// Decrypts and parses the JSON body of a response.
-    fn decrypt(&self, response: AdminResponse) -> Result<Value, Trouble> {
+    fn decrypt(&self, response: AdminResponse) -> Result<Value, RequestError> {
         let text = decrypt(self.keys.secret.expose_secret(), &response.into_body()?);
         text.and_then(|text| serde_json::from_slice(&text).ok()).ok_or_else(unreadable_response)
     }
@@ -205,7 +213,7 @@ impl<'a> Admin<'a> {
         name: &str,
         fields: &[(&str, &str)],
         body: Option<&Value>,
-    ) -> Result<AdminResponse, Trouble> {
+    ) -> Result<AdminResponse, RequestError> {
         let encrypt_body = |body: &Value| encrypt(self.keys.secret.expose_secret(), body.to_string().as_bytes());
         let body = body.map(encrypt_body).transpose().map_err(setup_error)?.unwrap_or_default();
         self.send(|signer| {
@@ -216,13 +224,16 @@ impl<'a> Admin<'a> {
         })
     }
 
-    fn send(&self, request: impl FnOnce(&RequestSigner) -> S3Request) -> Result<AdminResponse, Trouble> {
+    fn send(&self, request: impl FnOnce(&RequestSigner) -> S3Request) -> Result<AdminResponse, RequestError> {
         let client = build_client(self.location).map_err(setup_error)?;
         let request = request(&RequestSigner::new(self.location, Some(self.keys), self.now).map_err(setup_error)?);
         let (exchange, body) =
             block_on(send_and_read(&client, request, self.deadline, MAX_RESPONSE_BYTES)).map_err(setup_error)?;
         let reply = exchange.response.map_err(|reason| {
-            Trouble::new(Reason::Unreachable, format!("`{}` does not answer: {reason}", self.location.endpoint.url()))
+            RequestError::new(
+                ErrorReason::Unreachable,
+                format!("`{}` does not answer: {reason}", self.location.endpoint.url()),
+            )
         })?;
         let json_code = || Some(serde_json::from_slice::<Value>(&body).ok()?["Code"].as_str()?.to_owned());
         let code = reply.code.or_else(json_code).unwrap_or_default();
@@ -232,24 +243,25 @@ impl<'a> Admin<'a> {
 
 impl AdminResponse {
     /// Returns the body of a successful response, and converts any other response into an error.
-    fn into_body(self) -> Result<Vec<u8>, Trouble> {
+    fn into_body(self) -> Result<Vec<u8>, RequestError> {
         let code = if self.code.is_empty() { self.status.to_string() } else { self.code };
-        let error = |reason, message: &str| Err(Trouble::new(reason, format!("{message} ({code})")));
+        let error = |reason, message: &str| Err(RequestError::new(reason, format!("{message} ({code})")));
         match (self.status, code.as_str()) {
             (200..=299, _) => Ok(self.body),
             (_, "InvalidAccessKeyId" | "SignatureDoesNotMatch") => {
-                error(Reason::Forbidden, "the storage refuses the admin credentials")
+                error(ErrorReason::Forbidden, "the storage refuses the admin credentials")
             }
-            (403, _) => error(Reason::Forbidden, "the admin credentials lack a right"),
+            (403, _) => error(ErrorReason::Forbidden, "the admin credentials lack a right"),
             (_, "XMinioIAMServiceAccountNotAllowed") => {
-                error(Reason::Conflict, "the storage has this access key, but disabled or expired")
+                error(ErrorReason::Conflict, "the storage has this access key, but disabled or expired")
             }
             (_, "XMinioIAMServiceAccountSessionPolicyTooLarge") => {
                 let message = format!("MinIO takes no policy for so many folders ({code})");
-                Err(Trouble::new(Reason::Rejected, message).hint(Hint::flag("--cluster", placeholder("NAME"))))
+                Err(RequestError::new(ErrorReason::Rejected, message)
+                    .hint(Hint::flag("--cluster", placeholder("NAME"))))
             }
-            (400..=499, _) => error(Reason::Rejected, "the storage refuses the request"),
-            _ => error(Reason::CannotTell, "the storage failed"),
+            (400..=499, _) => error(ErrorReason::Rejected, "the storage refuses the request"),
+            _ => error(ErrorReason::CannotTell, "the storage failed"),
         }
     }
 }
@@ -260,10 +272,20 @@ impl AdminResponse {
 ///
 /// # Errors
 /// Fails if the response is missing or inconclusive.
-// RENAME: is_access_key_rejected
-pub fn is_refused(location: &Place, access: &SecretString, timeout: Duration, now: Timestamp) -> Result<bool, Trouble> {
+pub fn is_access_key_rejected(
+    location: &S3Location,
+    access: &SecretString,
+    timeout: Duration,
+    now: Timestamp,
+) -> Result<bool, RequestError> {
     let secret = SecretString::from("no-secret-key");
-    let keys = Keys { access: access.clone(), secret, token: None, from: String::new(), is_borrowed: false };
+    let keys = S3Credentials {
+        access: access.clone(),
+        secret,
+        token: None,
+        origin: String::new(),
+        is_from_environment: false,
+    };
     let client = build_client(location).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(&keys), now).map_err(setup_error)?;
     let request = signer.sign(S3Request::unsigned(RequestKind::Admin, Method::GET, signer.base.clone()));
@@ -271,22 +293,24 @@ pub fn is_refused(location: &Place, access: &SecretString, timeout: Duration, no
     match exchange.response.map(|response| response.code.unwrap_or_default()) {
         Ok(code) if code == "InvalidAccessKeyId" => Ok(true),
         Ok(code) if code == "SignatureDoesNotMatch" => Ok(false),
-        Ok(code) => {
-            Err(Trouble::new(Reason::CannotTell, format!("the storage does not say if it takes the old key ({code})")))
-        }
-        Err(reason) => {
-            Err(Trouble::new(Reason::Unreachable, format!("`{}` does not answer: {reason}", location.endpoint.url())))
-        }
+        Ok(code) => Err(RequestError::new(
+            ErrorReason::CannotTell,
+            format!("the storage does not say if it takes the old key ({code})"),
+        )),
+        Err(reason) => Err(RequestError::new(
+            ErrorReason::Unreachable,
+            format!("`{}` does not answer: {reason}", location.endpoint.url()),
+        )),
     }
 }
 
 /// Converts a local failure that prevented the request from being sent.
-fn setup_error(failure: Failure) -> Trouble {
-    Trouble { reason: Reason::NotAsked, fact: failure.fact, hint: failure.hint }
+fn setup_error(failure: Failure) -> RequestError {
+    RequestError { reason: ErrorReason::NotAsked, message: failure.message, hint: failure.hint }
 }
 
-fn unreadable_response() -> Trouble {
-    Trouble::new(Reason::CannotTell, "the storage's answer cannot be read")
+fn unreadable_response() -> RequestError {
+    RequestError::new(ErrorReason::CannotTell, "the storage's answer cannot be read")
 }
 
 /// Returns the policy of an access key, unless it inherits that of its user.

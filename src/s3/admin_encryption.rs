@@ -7,7 +7,7 @@ use argon2::{Algorithm, Argon2, Block, Params, Version};
 use aws_lc_rs::aead::{AES_256_GCM, Aad, CHACHA20_POLY1305, LessSafeKey, Nonce, UnboundKey};
 use aws_lc_rs::pbkdf2;
 
-use crate::failure::{Failure, outside};
+use crate::failure::{Failure, external};
 
 const SALT_LEN: usize = 32;
 const NONCE_LEN: usize = 8;
@@ -76,7 +76,7 @@ impl BodyCipher {
 /// Fails if the system cannot provide random bytes.
 pub(super) fn encrypt(secret: &str, plaintext: &[u8]) -> Result<Vec<u8>, Failure> {
     let mut header = [0; HEADER_LEN];
-    getrandom::fill(&mut header).map_err(|error| outside(format!("no random bytes: {error}")))?;
+    getrandom::fill(&mut header).map_err(|error| external(format!("no random bytes: {error}")))?;
     header[SALT_LEN] = 0;
     Ok(encrypt_with_header(secret, plaintext, &header))
 }

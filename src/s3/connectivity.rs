@@ -26,7 +26,7 @@ pub(super) async fn check(endpoint: &Endpoint, deadline: Instant, recorder: &mut
     let reason = match lookup.map(|lookup| lookup.map(Iterator::collect::<Vec<_>>)) {
         Ok(Ok(addresses)) if !addresses.is_empty() => {
             let ips: Vec<String> = addresses.iter().map(|address| address.ip().to_string()).collect();
-            recorder.log.line(format!("name: {url} is {}", ips.join(", ")));
+            recorder.log.push_line(format!("name: {url} is {}", ips.join(", ")));
             recorder.add_summary(format!("name ok ({})", ips.join(", ")));
             return connect(url, &addresses, deadline, recorder).await;
         }
@@ -36,10 +36,10 @@ pub(super) async fn check(endpoint: &Endpoint, deadline: Instant, recorder: &mut
     };
     // A cluster-internal name may still resolve for the pods.
     if is_cluster_internal(endpoint.authority()) {
-        recorder.log.line(format!("name: {url}: not asked, only a pod can ask this name"));
+        recorder.log.push_line(format!("name: {url}: not asked, only a pod can ask this name"));
         recorder.add_summary("only a pod can ask this name, so nothing was asked");
     } else {
-        recorder.log.line(format!("name: {url}: {reason}"));
+        recorder.log.push_line(format!("name: {url}: {reason}"));
         recorder.add_summary("the name has no address, so nothing more was asked");
     }
     false
@@ -59,7 +59,7 @@ async fn connect(url: &str, addresses: &[SocketAddr], deadline: Instant, recorde
     let errors = loop {
         let errors = match connect_to_any(addresses, deadline).await {
             Ok(address) => {
-                recorder.log.line(format!("connection: {url} ({}) is taken", address.ip()));
+                recorder.log.push_line(format!("connection: {url} ({}) is taken", address.ip()));
                 recorder.add_summary("connection ok");
                 return true;
             }
@@ -72,7 +72,7 @@ async fn connect(url: &str, addresses: &[SocketAddr], deadline: Instant, recorde
         attempt += 1;
     };
     for (address, error) in &errors {
-        recorder.log.line(format!("connection: {url} ({}): {error}", address.ip()));
+        recorder.log.push_line(format!("connection: {url} ({}): {error}", address.ip()));
     }
     let summary = match errors.first() {
         Some(error) if is_refused(error) => format!("connection refused, {attempt} times"),

@@ -11,52 +11,46 @@ use crate::failure::Failure;
 const VARIABLES: [&str; 3] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN"];
 
 #[derive(Debug, Clone)]
-// RENAME: S3Credentials
-pub struct Keys {
+pub struct S3Credentials {
     pub access: SecretString,
     pub secret: SecretString,
     /// The session token.
     pub token: Option<SecretString>,
     /// The origin as a phrase for messages, such as `of file …`.
-    // RENAME: origin
-    pub from: String,
+    pub origin: String,
     /// Whether they come from the user's environment, and so may belong to another storage.
-    // RENAME: is_from_environment
-    pub is_borrowed: bool,
+    pub is_from_environment: bool,
 }
 
-impl Keys {
+impl S3Credentials {
     /// Looks up each `AWS_*` variable with `value`. Returns `None` if the access key or the secret key is missing.
-    // RENAME: from_variables
-    pub fn named(mut value: impl FnMut(&str) -> Option<String>, from: impl Into<String>) -> Option<Self> {
+    pub fn from_variables(mut value: impl FnMut(&str) -> Option<String>, from: impl Into<String>) -> Option<Self> {
         let mut non_empty = |name| value(name).filter(|text| !text.is_empty()).map(SecretString::from);
         let [access, secret, token] = VARIABLES.map(&mut non_empty);
-        Some(Self { access: access?, secret: secret?, token, from: from.into(), is_borrowed: false })
+        Some(Self { access: access?, secret: secret?, token, origin: from.into(), is_from_environment: false })
     }
 
     /// Parses a credentials file. `profile` selects the account if it has several.
     ///
     /// # Errors
     /// Fails unless the file has both an access key and a secret key.
-    // RENAME: from_file
-    pub fn of_file(text: &str, profile: Option<&str>, from: impl Into<String>) -> Result<Self, Failure> {
+    pub fn from_file(text: &str, profile: Option<&str>, from: impl Into<String>) -> Result<Self, Failure> {
         let [access, secret, token] = credentials_file::parse(text, profile)?.map(SecretString::from);
         let token = Some(token).filter(|token| !token.expose_secret().is_empty());
-        Ok(Self { access, secret, token, from: from.into(), is_borrowed: false })
+        Ok(Self { access, secret, token, origin: from.into(), is_from_environment: false })
     }
 
     /// Reads the Secret that a storage's `credentialsSecret` names.
     ///
     /// # Errors
     /// Names the missing key, in the words of the event that Kubernetes would record for the backup pod.
-    // RENAME: from_secret
-    pub fn of_secret(secret: &Value, from: impl Into<String>) -> Result<Self, String> {
+    pub fn from_secret(secret: &Value, from: impl Into<String>) -> Result<Self, String> {
         let from = from.into();
         let value = |name: &str| decode_base64(secret["data"][name].as_str()?);
         let missing = VARIABLES[..2].iter().find(|name| value(name).is_none());
         match missing {
             Some(name) => Err(format!("couldn't find key {name} in {from}")),
-            None => Ok(Self::named(value, format!("of {from}")).expect("the Secret has both keys")),
+            None => Ok(Self::from_variables(value, format!("of {from}")).expect("the Secret has both keys")),
         }
     }
 }
@@ -73,16 +67,16 @@ mod tests {
 
     use super::*;
 
-    fn exposed(keys: &Keys) -> (&str, &str, Option<&str>) {
+    fn exposed(keys: &S3Credentials) -> (&str, &str, Option<&str>) {
         (keys.access.expose_secret(), keys.secret.expose_secret(), keys.token.as_ref().map(SecretString::expose_secret))
     }
 
     #[test]
     fn names_the_key_that_a_secret_lacks() {
         let secret = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "AWS_SECRET_ACCESS_KEY": "Yg=="}});
-        assert_eq!(exposed(&Keys::of_secret(&secret, "s").unwrap()), ("a", "b", None));
+        assert_eq!(exposed(&S3Credentials::from_secret(&secret, "s").unwrap()), ("a", "b", None));
         let lacking = json!({"data": {"AWS_ACCESS_KEY_ID": "YQ==", "aws_secret_access_key": "Yg=="}});
-        let message = Keys::of_secret(&lacking, "Secret `pxc/keys`").unwrap_err();
+        let message = S3Credentials::from_secret(&lacking, "Secret `pxc/keys`").unwrap_err();
         assert_eq!(message, "couldn't find key AWS_SECRET_ACCESS_KEY in Secret `pxc/keys`");
     }
 }

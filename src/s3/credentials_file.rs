@@ -143,7 +143,7 @@ fn parse_json_or_yaml(text: &str) -> Vec<Profile> {
     let mut profiles = Vec::new();
     // `mc` writes one JSON object per line, which is not valid YAML.
     let json: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text).into_iter().collect();
-    let documents = json.or_else(|_| yaml::documents(text)).unwrap_or_default();
+    let documents = json.or_else(|_| yaml::parse_documents(text)).unwrap_or_default();
     for document in &documents {
         collect_profiles("", document, &mut profiles);
     }
@@ -277,7 +277,7 @@ mod tests {
     fn read(text: &str) -> String {
         match parse(text, None) {
             Ok(keys) => keys.join(" ").trim_end().to_owned(),
-            Err(failure) => failure.fact,
+            Err(failure) => failure.message,
         }
     }
 

@@ -13,7 +13,7 @@ use super::certificate::{self, CertificateInfo};
 use super::request::RequestSigner;
 use super::response::{Exchange, RequestKind, copy_list_error_to_head};
 use super::send::{build_client, send};
-use super::{Ask, Keys, Place, ProbeRecorder, Trust, multipart, write_test};
+use super::{ProbeRecorder, S3Credentials, S3Location, StorageProbe, TlsTrust, multipart, write_test};
 use crate::failure::Failure;
 use crate::model::probe::ProbeFinding;
 
@@ -22,29 +22,29 @@ const MAX_CLOCK_SKEW_SECONDS: i64 = 15 * 60;
 
 /// Sends the requests of a probe and records their results.
 pub(super) async fn run(
-    request: &Ask,
+    request: &StorageProbe,
     deadline: Instant,
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) -> Result<(), Failure> {
-    let location = &request.place;
+    let location = &request.location;
     let client = build_client(location)?;
     let signer = RequestSigner::new(location, signing_keys(request), now)?;
 
-    let insecure_client = if location.is_encrypted() { certificate::insecure_client() } else { None };
+    let insecure_client = if location.uses_tls() { certificate::insecure_client() } else { None };
     let fetch_certificate: OptionFuture<_> =
         insecure_client.as_ref().map(|client| certificate::fetch(client, &signer.base, deadline)).into();
     let (mut exchanges, certificate) = join(send_reads(&client, &signer, deadline), fetch_certificate).await;
     record_certificate(location, certificate.flatten().as_ref(), now, recorder);
     record_reads(location, &exchanges, recorder);
 
-    if let Some(name) = &request.marker
+    if let Some(name) = &request.test_object
         && signing_keys(request).is_some()
         && is_safe_to_write(&exchanges)
     {
         exchanges.extend(write_test::run(&client, location, &signer, name, deadline, recorder).await);
 
-        if request.as_target && exchanges.iter().all(Exchange::is_ok) {
+        if request.is_new_target && exchanges.iter().all(Exchange::is_ok) {
             let key = signer.key(&format!("{name}-parts"));
             for exchange in multipart::run(&client, &signer, &key, deadline).await {
                 recorder.add_exchange(&exchange, location);
@@ -87,8 +87,8 @@ fn is_safe_to_write(reads: &[Exchange]) -> bool {
 }
 
 /// Returns the credentials, unless the server cannot be authenticated because its CA bundle was not read.
-fn signing_keys(request: &Ask) -> Option<&Keys> {
-    if request.place.is_encrypted() && matches!(request.place.trust, Trust::Unread { .. }) {
+fn signing_keys(request: &StorageProbe) -> Option<&S3Credentials> {
+    if request.location.uses_tls() && matches!(request.location.trust, TlsTrust::UnreadBundle { .. }) {
         return None;
     }
     request.keys.as_ref().ok()
@@ -96,24 +96,24 @@ fn signing_keys(request: &Ask) -> Option<&Keys> {
 
 /// Records the certificate. Without the CA bundle the TLS client checks nothing, so name and dates are checked here.
 fn record_certificate(
-    location: &Place,
+    location: &S3Location,
     certificate: Option<&CertificateInfo>,
     now: Timestamp,
     recorder: &mut ProbeRecorder,
 ) {
     let Some(certificate) = certificate else { return };
-    recorder.log.finding(ProbeFinding::Context, &certificate.describe());
-    if matches!(location.trust, Trust::Unread { .. }) {
+    recorder.log.push_finding(ProbeFinding::Context, &certificate.describe());
+    if matches!(location.trust, TlsTrust::UnreadBundle { .. }) {
         let (host, _) = location.endpoint.authority().rsplit_once(':').unwrap_or_default();
         for problem in certificate.problems(host, now) {
-            recorder.log.line(format!("tls: {}: {problem}", location.endpoint.url()));
+            recorder.log.push_line(format!("tls: {}: {problem}", location.endpoint.url()));
         }
     }
     recorder.add_summary(format!("certificate until {}", certificate.expiry_date()));
 }
 
 /// Records the read-only requests. If all of them failed with the same transport error, it is logged once.
-fn record_reads(location: &Place, exchanges: &[Exchange], recorder: &mut ProbeRecorder) {
+fn record_reads(location: &S3Location, exchanges: &[Exchange], recorder: &mut ProbeRecorder) {
     let first = &exchanges[0];
     let has_unanswered = exchanges.iter().any(|exchange| exchange.response.is_err());
     let has_same_error = |other: &Exchange| other.response.as_ref().err() == first.response.as_ref().err();
@@ -126,10 +126,10 @@ fn record_reads(location: &Place, exchanges: &[Exchange], recorder: &mut ProbeRe
             recorder.log.add_result(&exchange.to_result(location));
         }
         if first.is_not_s3 {
-            recorder.log.finding(ProbeFinding::NotS3, location.endpoint.url());
+            recorder.log.push_finding(ProbeFinding::NotS3, location.endpoint.url());
             recorder.add_summary("what answers is no server of S3");
         } else {
-            recorder.log.finding(ProbeFinding::Answers, "");
+            recorder.log.push_finding(ProbeFinding::Responds, "");
         }
         let status = |kind| exchanges.iter().find(|exchange| exchange.kind == kind).and_then(Exchange::status);
         recorder.add_summary(match (status(RequestKind::Liveness), status(RequestKind::ClusterHealth)) {
@@ -138,11 +138,11 @@ fn record_reads(location: &Place, exchanges: &[Exchange], recorder: &mut ProbeRe
             _ => "no MinIO, or it does not say".to_owned(),
         });
         if exchanges.iter().any(Exchange::is_server_error) {
-            recorder.log.finding(ProbeFinding::ServerErrors, "");
+            recorder.log.push_finding(ProbeFinding::ServerErrors, "");
         }
     }
     if has_unanswered {
-        recorder.log.finding(ProbeFinding::Unanswered, "");
+        recorder.log.push_finding(ProbeFinding::Unanswered, "");
     }
     let answered = exchanges.iter().filter(|exchange| exchange.response.is_ok());
     for summary in answered.filter_map(Exchange::summary) {
@@ -151,7 +151,7 @@ fn record_reads(location: &Place, exchanges: &[Exchange], recorder: &mut ProbeRe
 }
 
 /// Records the clock skew from the `Date` header. It only counts as a problem if no signature was accepted.
-fn record_clock_skew(location: &Place, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
+fn record_clock_skew(location: &S3Location, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
     let Some(ahead) = exchanges.iter().find_map(|exchange| exchange.clock_offset(now)) else { return };
     let is_skewed = ahead.abs() > MAX_CLOCK_SKEW_SECONDS;
     let is_accepted = exchanges.iter().any(Exchange::is_signature_accepted);
@@ -160,34 +160,36 @@ fn record_clock_skew(location: &Place, exchanges: &[Exchange], now: Timestamp, r
     let remark = if is_skewed && is_accepted { ", signatures taken all the same" } else { "" };
     recorder.add_summary(format!("clock {ahead:+} s{remark}"));
     if is_skewed && is_accepted {
-        recorder.log.finding(ProbeFinding::Note, &format!("{skew}, and it takes signatures of this time all the same"));
+        recorder
+            .log
+            .push_finding(ProbeFinding::Note, &format!("{skew}, and it takes signatures of this time all the same"));
     } else if is_skewed {
         let url = location.endpoint.url();
-        recorder.log.finding(ProbeFinding::ClockDiffers, &format!("{url}: by its Date header {skew}"));
+        recorder.log.push_finding(ProbeFinding::ClockDiffers, &format!("{url}: by its Date header {skew}"));
     }
 }
 
 /// Records the overall result, the credentials that were used, and the latency.
-fn record_conclusion(request: &Ask, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
-    record_clock_skew(&request.place, exchanges, now, recorder);
+fn record_conclusion(request: &StorageProbe, exchanges: &[Exchange], now: Timestamp, recorder: &mut ProbeRecorder) {
+    record_clock_skew(&request.location, exchanges, now, recorder);
     match (signing_keys(request), &request.keys) {
         (Some(keys), _) => {
-            match request.marker {
+            match request.test_object {
                 _ if !exchanges.iter().all(Exchange::is_ok) => {}
-                Some(_) => recorder.log.finding(ProbeFinding::WritesWork, ""),
-                None => recorder.log.finding(ProbeFinding::ReadsWork, "; no write was tried"),
+                Some(_) => recorder.log.push_finding(ProbeFinding::WritesWork, ""),
+                None => recorder.log.push_finding(ProbeFinding::ReadsWork, "; no write was tried"),
             }
-            recorder.add_summary(format!("keys {}", keys.from));
-            if request.marker.is_none() {
+            recorder.add_summary(format!("keys {}", keys.origin));
+            if request.test_object.is_none() {
                 recorder.add_summary("no write tried");
             }
         }
         (None, Ok(_)) => {
-            recorder.log.finding(ProbeFinding::Context, "the server is not known, so no key was sent to it");
+            recorder.log.push_finding(ProbeFinding::Context, "the server is not known, so no key was sent to it");
             recorder.add_summary("no right tried");
         }
         (None, Err(reason)) => {
-            recorder.log.finding(ProbeFinding::Context, &format!("{reason}, so no right was tried"));
+            recorder.log.push_finding(ProbeFinding::Context, &format!("{reason}, so no right was tried"));
             recorder.add_summary(format!("{reason}, no right tried"));
         }
     }

@@ -12,9 +12,9 @@ use super::request::{RequestSigner, S3Request};
 use super::response::S3Response;
 use super::send::{build_client, send_and_read};
 use super::xml::XmlReader;
-use super::{Keys, Place, Trust, block_on};
+use super::{S3Credentials, S3Location, TlsTrust, block_on};
 use crate::failure::Failure;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::suggestion::{Hint, placeholder};
 
 /// A page holds up to 1,000 keys.
@@ -23,8 +23,7 @@ const MAX_PAGE_BYTES: usize = 8 << 20;
 
 /// An object in a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: StoredObject
-pub struct Stored {
+pub struct StoredObject {
     pub key: String,
     /// The size in bytes.
     pub size: u64,
@@ -32,7 +31,7 @@ pub struct Stored {
 
 #[derive(Debug, PartialEq, Eq)]
 struct ObjectPage {
-    objects: Vec<Stored>,
+    objects: Vec<StoredObject>,
     /// `None` on the last page.
     continuation_token: Option<String>,
 }
@@ -41,22 +40,24 @@ struct ObjectPage {
 ///
 /// # Errors
 /// Fails if the server denies the request or does not return the complete listing in time.
-// RENAME: list_objects
-pub fn list(
-    location: &Place,
-    keys: &Keys,
+pub fn list_objects(
+    location: &S3Location,
+    keys: &S3Credentials,
     prefix: &str,
     timeout: Duration,
     now: Timestamp,
-) -> Result<Vec<Stored>, Trouble> {
+) -> Result<Vec<StoredObject>, RequestError> {
     // Without the CA bundle the server cannot be authenticated, so no credentials are sent.
-    if let Trust::Unread { secret, key } = &location.trust
-        && location.is_encrypted()
+    if let TlsTrust::UnreadBundle { secret, key } = &location.trust
+        && location.uses_tls()
     {
         let message = format!("the certificates in key `{key}` of Secret `{secret}` were not read");
-        return Err(Trouble::new(Reason::NotAsked, message).hint(Hint::flag("--ca-file", placeholder("FILE"))));
+        return Err(
+            RequestError::new(ErrorReason::NotAsked, message).hint(Hint::flag("--ca-file", placeholder("FILE")))
+        );
     }
-    let setup_error = |failure: Failure| Trouble { reason: Reason::Rejected, fact: failure.fact, hint: failure.hint };
+    let setup_error =
+        |failure: Failure| RequestError { reason: ErrorReason::Rejected, message: failure.message, hint: failure.hint };
     let client = build_client(location).map_err(setup_error)?;
     let signer = RequestSigner::new(location, Some(keys), now).map_err(setup_error)?;
     block_on(fetch_all_pages(&client, &signer, prefix, Instant::now() + timeout)).map_err(setup_error)?
@@ -67,8 +68,8 @@ async fn fetch_all_pages(
     signer: &RequestSigner,
     prefix: &str,
     deadline: Instant,
-) -> Result<Vec<Stored>, Trouble> {
-    let mut objects: Vec<Stored> = Vec::new();
+) -> Result<Vec<StoredObject>, RequestError> {
+    let mut objects: Vec<StoredObject> = Vec::new();
     let mut continuation_token: Option<String> = None;
     for _ in 0..MAX_PAGES {
         let request = signer.list(prefix, continuation_token.as_deref());
@@ -80,26 +81,32 @@ async fn fetch_all_pages(
             Some(token) => continuation_token = Some(token),
         }
     }
-    Err(Trouble::new(Reason::CannotTell, "the storage's list does not end"))
+    Err(RequestError::new(ErrorReason::CannotTell, "the storage's list does not end"))
 }
 
-async fn fetch_page(client: &Client, request: S3Request, deadline: Instant) -> Result<ObjectPage, Trouble> {
+async fn fetch_page(client: &Client, request: S3Request, deadline: Instant) -> Result<ObjectPage, RequestError> {
     let (exchange, body) = send_and_read(client, request, deadline, MAX_PAGE_BYTES).await;
     let S3Response { status, code, .. } = match exchange.response {
         Ok(response) => response,
         Err(_) if Instant::now() >= deadline => {
-            return Err(Trouble::new(Reason::TimedOut, "the storage did not return the complete list in time"));
+            return Err(RequestError::new(
+                ErrorReason::TimedOut,
+                "the storage did not return the complete list in time",
+            ));
         }
-        Err(reason) => return Err(Trouble::new(Reason::Unreachable, format!("the storage did not answer: {reason}"))),
+        Err(reason) => {
+            return Err(RequestError::new(ErrorReason::Unreachable, format!("the storage did not answer: {reason}")));
+        }
     };
     if status == 200 {
         let qualifier = if body.len() == MAX_PAGE_BYTES { "too large to be" } else { "not" };
-        let no_list = || Trouble::new(Reason::CannotTell, format!("the answer is {qualifier} the list of a bucket"));
+        let no_list =
+            || RequestError::new(ErrorReason::CannotTell, format!("the answer is {qualifier} the list of a bucket"));
         return parse_page(&String::from_utf8_lossy(&body)).ok_or_else(no_list);
     }
     let code = code.unwrap_or_else(|| "no code".to_owned());
-    let reason = if status == 403 { Reason::Forbidden } else { Reason::CannotTell };
-    let error = Trouble::new(reason, format!("the storage refuses to list the objects ({status} {code})"));
+    let reason = if status == 403 { ErrorReason::Forbidden } else { ErrorReason::CannotTell };
+    let error = RequestError::new(reason, format!("the storage refuses to list the objects ({status} {code})"));
     Err(if status == 403 { error.hint("allow `s3:ListBucket` on the bucket and its prefix") } else { error })
 }
 
@@ -135,7 +142,7 @@ fn parse_page(text: &str) -> Option<ObjectPage> {
 }
 
 /// Parses the rest of a `Contents` element after its start tag.
-fn parse_object(reader: &mut XmlReader<'_>) -> Option<Stored> {
+fn parse_object(reader: &mut XmlReader<'_>) -> Option<StoredObject> {
     let mut key = None;
     let mut size = None;
     loop {
@@ -146,7 +153,7 @@ fn parse_object(reader: &mut XmlReader<'_>) -> Option<Stored> {
                 "Contents" => return None,
                 _ => {}
             },
-            Event::End(tag) if tag.name().0 == "Contents" => return Some(Stored { key: key?, size: size? }),
+            Event::End(tag) if tag.name().0 == "Contents" => return Some(StoredObject { key: key?, size: size? }),
             _ => {}
         }
     }
@@ -168,7 +175,7 @@ mod tests {
     #[test]
     fn parses_keys_sizes_and_the_continuation_token() {
         let text = body(&[("a&amp;b/&#x31;", 12), ("c&lt;", 0)], "<IsTruncated>false</IsTruncated>");
-        let stored = |key: &str, size| Stored { key: key.to_owned(), size };
+        let stored = |key: &str, size| StoredObject { key: key.to_owned(), size };
         assert_eq!(
             parse_page(&text),
             Some(ObjectPage { objects: vec![stored("a&b/1", 12), stored("c<", 0)], continuation_token: None })
@@ -182,7 +189,7 @@ mod tests {
     fn parses_objects_with_attributes_and_cdata() {
         let text =
             body(&[("<![CDATA[ a</Key><Contents>&amp; ]]>", 1)], "").replacen("<Contents>", "<Contents id='1'>", 1);
-        let expected = Stored { key: " a</Key><Contents>&amp; ".to_owned(), size: 1 };
+        let expected = StoredObject { key: " a</Key><Contents>&amp; ".to_owned(), size: 1 };
         assert_eq!(parse_page(&text).unwrap().objects, [expected]);
     }
 

@@ -4,7 +4,7 @@
 
 use crate::failure::{Failure, refused};
 use crate::model::backup::Storage;
-use crate::model::location::{Endpoint, EndpointFault, shown_url};
+use crate::model::location::{Endpoint, EndpointError, mask_user_info};
 use crate::model::target;
 use crate::suggestion::{Hint, placeholder};
 
@@ -13,22 +13,20 @@ const DEFAULT_REGION: &str = "us-west-2";
 
 /// Everything except credentials that is needed to send requests to a bucket.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: S3Location
-pub struct Place {
+pub struct S3Location {
     pub endpoint: Endpoint,
     pub bucket: String,
     /// The key prefix without surrounding slashes. May be empty.
     pub prefix: String,
     /// The region that requests are signed for.
     pub region: String,
-    pub style: Style,
-    pub trust: Trust,
+    pub style: AddressingStyle,
+    pub trust: TlsTrust,
 }
 
 /// How a URL names the bucket.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: AddressingStyle
-pub enum Style {
+pub enum AddressingStyle {
     /// `https://host/bucket`, used for every custom endpoint.
     Path,
     /// `https://bucket.host`, used for Amazon S3.
@@ -37,85 +35,82 @@ pub enum Style {
 
 /// How the server's certificate is verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: TlsTrust
-pub enum Trust {
+pub enum TlsTrust {
     /// Against the system's CAs.
-    // RENAME: System
-    Machine,
+    System,
     /// Against this PEM bundle only.
     Bundle(Vec<u8>),
     /// Not at all (`verifyTLS: false`).
     Any,
     /// The CA bundle in this Secret was not read. The server cannot be authenticated, so it must not get credentials.
-    // RENAME: UnreadBundle
-    Unread { secret: String, key: String },
+    UnreadBundle { secret: String, key: String },
 }
 
 /// The reason why a storage cannot be contacted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: UnsupportedStorage
-pub enum Unasked {
+pub enum UnsupportedStorage {
     /// The storage has this `type` instead of `s3`.
     Kind(String),
     /// A setting is invalid, or the operator would misread it (docs/operator.md 12.24).
     Setting(String),
 }
 
-impl Place {
+impl S3Location {
     /// Parses `https://host[:port]/bucket[/prefix]`.
     ///
     /// # Errors
     /// Fails if the endpoint or the bucket is missing or invalid.
-    pub fn parse(url: &str, region: &str, trust: Trust) -> Result<Self, Failure> {
+    pub fn parse(url: &str, region: &str, trust: TlsTrust) -> Result<Self, Failure> {
         let hint = &Hint::flag("--probe", placeholder("https://HOST:PORT/BUCKET"));
         let (scheme, rest) = url.split_once("://").unwrap_or_default();
         let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
         let (bucket, prefix) = path.split_once('/').unwrap_or((path, ""));
-        let invalid_endpoint = |error: EndpointFault| refused(format!("the place to probe {error}")).hint(hint);
+        let invalid_endpoint = |error: EndpointError| refused(format!("the place to probe {error}")).hint(hint);
         if scheme.is_empty() {
-            return Err(invalid_endpoint(EndpointFault::NoScheme));
+            return Err(invalid_endpoint(EndpointError::NoScheme));
         }
         let endpoint = Endpoint::parse(&format!("{scheme}://{authority}")).map_err(invalid_endpoint)?;
-        let bucket = target::bucket(bucket).map_err(|failure| failure.hint(hint))?;
+        let bucket = target::parse_bucket(bucket).map_err(|failure| failure.hint(hint))?;
         let prefix = prefix.trim_matches('/').to_owned();
-        Ok(Self { endpoint, bucket, prefix, region: region.to_owned(), style: Style::Path, trust })
+        Ok(Self { endpoint, bucket, prefix, region: region.to_owned(), style: AddressingStyle::Path, trust })
     }
 
     /// Interprets the settings of a storage as the operator does.
     ///
     /// # Errors
     /// Fails if the storage is not S3 or has an invalid setting.
-    // RENAME: from_storage
-    pub fn of(storage: &Storage) -> Result<Self, Unasked> {
+    pub fn from_storage(storage: &Storage) -> Result<Self, UnsupportedStorage> {
         if storage.kind() != "s3" {
-            return Err(Unasked::Kind(storage.kind().to_owned()));
+            return Err(UnsupportedStorage::Kind(storage.kind().to_owned()));
         }
-        let region = storage.text("region").unwrap_or(DEFAULT_REGION).to_owned();
+        let region = storage.string_field("region").unwrap_or(DEFAULT_REGION).to_owned();
         let (url, bucket_path) = storage.url_and_bucket();
         let (endpoint, style) = match url {
-            Some(url) => (parse_endpoint("endpointUrl", &shown_url(url), url)?, Style::Path),
-            None => (parse_endpoint("region", &region, &format!("https://s3.{region}.amazonaws.com"))?, Style::Host),
+            Some(url) => (parse_endpoint("endpointUrl", &mask_user_info(url), url)?, AddressingStyle::Path),
+            None => (
+                parse_endpoint("region", &region, &format!("https://s3.{region}.amazonaws.com"))?,
+                AddressingStyle::Host,
+            ),
         };
         let bucket_path = bucket_path.unwrap_or_default();
         let (bucket, bucket_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
-        let invalid_setting = |failure: Failure| Unasked::Setting(failure.fact);
+        let invalid_setting = |failure: Failure| UnsupportedStorage::Setting(failure.message);
         let parts = [
-            target::prefix(bucket_prefix).map_err(invalid_setting)?,
-            target::prefix(storage.text("prefix").unwrap_or_default()).map_err(invalid_setting)?,
+            target::parse_prefix(bucket_prefix).map_err(invalid_setting)?,
+            target::parse_prefix(storage.string_field("prefix").unwrap_or_default()).map_err(invalid_setting)?,
         ];
         let parts: Vec<&str> = parts.iter().map(String::as_str).filter(|part| !part.is_empty()).collect();
         Ok(Self {
             endpoint,
-            bucket: target::bucket(bucket).map_err(invalid_setting)?,
+            bucket: target::parse_bucket(bucket).map_err(invalid_setting)?,
             prefix: parts.join("/"),
-            region: target::region(&region).map_err(invalid_setting)?,
+            region: target::parse_region(&region).map_err(invalid_setting)?,
             style,
             trust: trust(storage),
         })
     }
 
-    // RENAME: uses_tls
-    pub fn is_encrypted(&self) -> bool {
+    pub fn uses_tls(&self) -> bool {
         self.endpoint.url().starts_with("https://")
     }
 
@@ -127,11 +122,13 @@ impl Place {
 
     pub(super) fn describe(&self) -> String {
         let trusted = match &self.trust {
-            _ if !self.is_encrypted() => "none needed".to_owned(),
-            Trust::Machine => "as this machine trusts them".to_owned(),
-            Trust::Bundle(_) => "of the given bundle alone".to_owned(),
-            Trust::Any => "any (verifyTLS: false)".to_owned(),
-            Trust::Unread { secret, key } => format!("any, since key `{key}` of Secret `{secret}` was not read"),
+            _ if !self.uses_tls() => "none needed".to_owned(),
+            TlsTrust::System => "as this machine trusts them".to_owned(),
+            TlsTrust::Bundle(_) => "of the given bundle alone".to_owned(),
+            TlsTrust::Any => "any (verifyTLS: false)".to_owned(),
+            TlsTrust::UnreadBundle { secret, key } => {
+                format!("any, since key `{key}` of Secret `{secret}` was not read")
+            }
         };
         let Self { endpoint, region, .. } = self;
         format!("place {} s3://{} in {region}; certificates: {trusted}", endpoint.url(), self.path())
@@ -139,17 +136,18 @@ impl Place {
 }
 
 /// Parses `url`. An error blames the setting `field` and shows `text` as its value.
-fn parse_endpoint(field: &str, text: &str, url: &str) -> Result<Endpoint, Unasked> {
-    Endpoint::parse(url).map_err(|error| Unasked::Setting(format!("`{field}` `{}` {error}", text.escape_debug())))
+fn parse_endpoint(field: &str, text: &str, url: &str) -> Result<Endpoint, UnsupportedStorage> {
+    Endpoint::parse(url)
+        .map_err(|error| UnsupportedStorage::Setting(format!("`{field}` `{}` {error}", text.escape_debug())))
 }
 
-fn trust(storage: &Storage) -> Trust {
+fn trust(storage: &Storage) -> TlsTrust {
     let ca_bundle_field =
         |field: &str| storage.value.pointer(&format!("/s3/caBundle/{field}")).and_then(serde_json::Value::as_str);
     match (ca_bundle_field("name"), ca_bundle_field("key")) {
-        _ if !storage.verifies_tls() => Trust::Any,
-        (Some(secret), Some(key)) => Trust::Unread { secret: secret.to_owned(), key: key.to_owned() },
-        _ => Trust::Machine,
+        _ if !storage.verifies_tls() => TlsTrust::Any,
+        (Some(secret), Some(key)) => TlsTrust::UnreadBundle { secret: secret.to_owned(), key: key.to_owned() },
+        _ => TlsTrust::System,
     }
 }
 
@@ -159,18 +157,19 @@ mod tests {
 
     use super::*;
 
-    fn location_for(s3: &Value) -> Result<Place, Unasked> {
-        Place::of(&Storage { name: "minio-a".to_owned(), value: json!({"type": "s3", "s3": s3}) })
+    fn location_for(s3: &Value) -> Result<S3Location, UnsupportedStorage> {
+        S3Location::from_storage(&Storage { name: "minio-a".to_owned(), value: json!({"type": "s3", "s3": s3}) })
     }
 
     #[test]
     fn parses_a_url() {
-        let location = Place::parse("https://minio.a.example:9000/pxc-a/c1/daily/", "r", Trust::Machine).unwrap();
+        let location =
+            S3Location::parse("https://minio.a.example:9000/pxc-a/c1/daily/", "r", TlsTrust::System).unwrap();
         assert_eq!(location.endpoint.url(), "https://minio.a.example:9000");
         assert_eq!((location.bucket.as_str(), location.prefix.as_str()), ("pxc-a", "c1/daily"));
         for url in ["minio:9000/b", "https://minio", "https://minio/", "https://u:p@minio/b", "ftp://minio/b"] {
-            let failure = Place::parse(url, "r", Trust::Machine).unwrap_err();
-            assert!(!failure.fact.contains("u:p"), "{failure}");
+            let failure = S3Location::parse(url, "r", TlsTrust::System).unwrap_err();
+            assert!(!failure.message.contains("u:p"), "{failure}");
         }
     }
 
@@ -197,21 +196,24 @@ mod tests {
             for (name, field) in fields {
                 if name == "verifyTLS" { value[name] = field } else { value["s3"][name] = field }
             }
-            Place::of(&Storage { name: "a".to_owned(), value }).unwrap()
+            S3Location::from_storage(&Storage { name: "a".to_owned(), value }).unwrap()
         };
         let bundle = json!({"name": "minio-ca", "key": "ca.crt"});
-        let unread = Trust::Unread { secret: "minio-ca".to_owned(), key: "ca.crt".to_owned() };
+        let unread = TlsTrust::UnreadBundle { secret: "minio-ca".to_owned(), key: "ca.crt".to_owned() };
         assert_eq!(minio(json!({"caBundle": bundle})).trust, unread);
-        assert_eq!(minio(json!({"caBundle": bundle, "verifyTLS": false})).trust, Trust::Any);
+        assert_eq!(minio(json!({"caBundle": bundle, "verifyTLS": false})).trust, TlsTrust::Any);
         assert_eq!(minio(json!({"verifyTLS": true, "region": "eu-1"})).region, "eu-1");
         let amazon = location_for(&json!({"bucket": "b", "region": "eu-central-1"})).unwrap();
-        assert_eq!((amazon.endpoint.url(), amazon.style), ("https://s3.eu-central-1.amazonaws.com", Style::Host));
+        assert_eq!(
+            (amazon.endpoint.url(), amazon.style),
+            ("https://s3.eu-central-1.amazonaws.com", AddressingStyle::Host)
+        );
     }
 
     #[test]
     fn rejects_settings_that_the_operator_would_misread() {
         let refused = |s3: Value| match location_for(&s3) {
-            Err(Unasked::Setting(reason)) => reason,
+            Err(UnsupportedStorage::Setting(reason)) => reason,
             other => panic!("{other:?}"),
         };
         let url_error = |url: &str| refused(json!({"bucket": "b", "endpointUrl": url}));
@@ -228,6 +230,6 @@ mod tests {
         let slash = json!({"bucket": "b", "endpointUrl": "https://minio", "prefix": "/c1"});
         assert_eq!(refused(slash), "prefix `/c1` starts with a slash");
         let azure = Storage { name: "a".to_owned(), value: json!({"type": "azure", "azure": {}}) };
-        assert_eq!(Place::of(&azure), Err(Unasked::Kind("azure".to_owned())));
+        assert_eq!(S3Location::from_storage(&azure), Err(UnsupportedStorage::Kind("azure".to_owned())));
     }
 }

@@ -28,37 +28,33 @@ use std::time::{Duration, Instant};
 
 use jiff::Timestamp;
 
-use crate::failure::{Failure, outside};
+use crate::failure::{Failure, external};
 use crate::model::probe::{ProbeFinding, ProbeLog};
-pub use admin::{Account, Admin, is_refused};
-pub use credentials::Keys;
-pub use list::{Stored, list};
-pub use location::{Place, Style, Trust, Unasked};
-pub use permissions::{Call, Proof, prove};
-pub use policy::policy;
+pub use admin::{Account, MinioAdmin, is_access_key_rejected};
+pub use credentials::S3Credentials;
+pub use list::{StoredObject, list_objects};
+pub use location::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
+pub use permissions::{OperationTest, PermissionReport, test_permissions};
+pub use policy::backup_policy;
 use response::Exchange;
 
 /// The settings for probing one location.
 #[derive(Debug, Clone)]
-// RENAME: StorageProbe
-pub struct Ask {
-    // RENAME: location
-    pub place: Place,
+pub struct StorageProbe {
+    pub location: S3Location,
     /// The credentials, or the reason why there are none. Permissions are only tested with credentials.
-    pub keys: Result<Keys, String>,
+    pub keys: Result<S3Credentials, String>,
     /// The name of a test object to write, read and delete under the prefix. With `None`, nothing is written.
-    // RENAME: test_object
-    pub marker: Option<String>,
+    pub test_object: Option<String>,
     /// Whether the location is a candidate for a new storage. Adds `ListObjects` (v1) and a multipart upload.
-    // RENAME: is_new_target
-    pub as_target: bool,
+    pub is_new_target: bool,
 }
 
 /// Probes all locations in parallel and returns one log for each, within `timeout`.
 ///
 /// # Errors
 /// An entry is an error only if no request could be made, for example because the CA bundle is invalid.
-pub fn probe(requests: &[Ask], timeout: Duration, now: Timestamp) -> Vec<Result<ProbeLog, Failure>> {
+pub fn probe(requests: &[StorageProbe], timeout: Duration, now: Timestamp) -> Vec<Result<ProbeLog, Failure>> {
     let deadline = Instant::now() + timeout;
     thread::scope(|scope| {
         let threads: Vec<_> = requests
@@ -81,21 +77,21 @@ impl ProbeRecorder {
         self.summaries.push(summary.into());
     }
 
-    fn add_exchange(&mut self, exchange: &Exchange, location: &Place) {
+    fn add_exchange(&mut self, exchange: &Exchange, location: &S3Location) {
         self.log.add_result(&exchange.to_result(location));
         self.add_summary(exchange.summary().unwrap_or_default());
     }
 
     /// Returns the log, with the summaries as its last line.
     fn finish(mut self) -> ProbeLog {
-        self.log.finding(ProbeFinding::Summary, &self.summaries.join("; "));
+        self.log.push_finding(ProbeFinding::Summary, &self.summaries.join("; "));
         self.log
     }
 }
 
 /// Runs a future on a temporary runtime.
 fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
-    let no_runtime = |error| outside(format!("no runtime to ask a storage: {error}"));
+    let no_runtime = |error| external(format!("no runtime to ask a storage: {error}"));
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(no_runtime)?;
     let output = runtime.block_on(task);
     // Dropping the runtime would wait for a DNS lookup that hangs.
@@ -103,15 +99,15 @@ fn block_on<T>(task: impl Future<Output = T>) -> Result<T, Failure> {
     Ok(output)
 }
 
-async fn probe_location(request: &Ask, deadline: Instant, now: Timestamp) -> Result<ProbeLog, Failure> {
+async fn probe_location(request: &StorageProbe, deadline: Instant, now: Timestamp) -> Result<ProbeLog, Failure> {
     let mut recorder = ProbeRecorder::default();
-    recorder.log.finding(ProbeFinding::Context, &request.place.describe());
+    recorder.log.push_finding(ProbeFinding::Context, &request.location.describe());
     match &request.keys {
-        Ok(keys) if keys.is_borrowed => recorder.log.finding(ProbeFinding::BorrowedKeys, ""),
-        Ok(keys) => recorder.log.finding(ProbeFinding::Context, &format!("keys {}", keys.from)),
-        Err(_) => recorder.log.finding(ProbeFinding::Context, "keys none"),
+        Ok(keys) if keys.is_from_environment => recorder.log.push_finding(ProbeFinding::EnvironmentKeys, ""),
+        Ok(keys) => recorder.log.push_finding(ProbeFinding::Context, &format!("keys {}", keys.origin)),
+        Err(_) => recorder.log.push_finding(ProbeFinding::Context, "keys none"),
     }
-    if connectivity::check(&request.place.endpoint, deadline, &mut recorder).await {
+    if connectivity::check(&request.location.endpoint, deadline, &mut recorder).await {
         http_probe::run(request, deadline, now, &mut recorder).await?;
     }
     Ok(recorder.finish())

@@ -13,7 +13,7 @@ use reqwest::Client;
 use super::request::RequestSigner;
 use super::response::{Exchange, RequestKind};
 use super::send::{build_client, send};
-use super::{Keys, Place, block_on};
+use super::{S3Credentials, S3Location, block_on};
 use crate::failure::Failure;
 
 const MAX_CONCURRENT_LOCATIONS: usize = 8;
@@ -21,66 +21,59 @@ const BODY: &[u8] = b"Written by `leeward key`, which removes it at once; it may
 
 /// The result of trying one S3 operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: OperationTest
-pub struct Call {
+pub struct OperationTest {
     pub operation: &'static str,
     /// `Ok(Ok(()))` if it was allowed, `Ok(Err(code))` if it was denied, and `Err(reason)` if the test was inconclusive.
-    // RENAME: result
-    pub answer: Result<Result<(), String>, String>,
+    pub result: Result<Result<(), String>, String>,
 }
 
-impl Call {
+impl OperationTest {
     /// Returns the S3 error code if the operation was denied.
-    // RENAME: denial_code
-    pub fn code(&self) -> Option<&str> {
-        self.answer.as_ref().ok()?.as_ref().err().map(String::as_str)
+    pub fn denial_code(&self) -> Option<&str> {
+        self.result.as_ref().ok()?.as_ref().err().map(String::as_str)
     }
 }
 
 /// The permissions of a key at one location.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: PermissionReport
-pub struct Proof {
-    // RENAME: operations
-    pub calls: Vec<Call>,
+pub struct PermissionReport {
+    pub operations: Vec<OperationTest>,
     /// Whether the key can also list objects outside the location. `None` if the test was inconclusive.
-    // RENAME: has_wider_access
-    pub is_wider: Option<bool>,
+    pub has_wider_access: Option<bool>,
     /// The key of a test object that may not have been deleted.
-    // RENAME: leftover_key
-    pub left: Option<String>,
+    pub leftover_key: Option<String>,
 }
 
 /// Tests `keys` at every location, using a test object called `name`.
 ///
 /// # Errors
 /// Fails if a location or the credentials cannot be used to build a request.
-// RENAME: test_permissions
-pub fn prove(
-    locations: &[Place],
-    keys: &Keys,
+pub fn test_permissions(
+    locations: &[S3Location],
+    keys: &S3Credentials,
     name: &str,
     timeout: Duration,
     now: Timestamp,
-) -> Result<Vec<Proof>, Failure> {
+) -> Result<Vec<PermissionReport>, Failure> {
     let deadline = Instant::now() + timeout;
-    let covers_whole_bucket =
-        |location: &Place| locations.iter().any(|other| other.bucket == location.bucket && other.prefix.is_empty());
+    let covers_whole_bucket = |location: &S3Location| {
+        locations.iter().any(|other| other.bucket == location.bucket && other.prefix.is_empty())
+    };
     let tests = locations.iter().map(|location| async move {
         // To test access outside a whole bucket, list another, nonexistent bucket.
         let outside = if covers_whole_bucket(location) {
-            Place { bucket: name.to_owned(), ..location.clone() }
+            S3Location { bucket: name.to_owned(), ..location.clone() }
         } else {
             location.clone()
         };
-        let outside = Place { prefix: String::new(), ..outside };
+        let outside = S3Location { prefix: String::new(), ..outside };
         let client = build_client(location)?;
         let signer = RequestSigner::new(location, Some(keys), now)?;
         let mut report = test_location(&client, &signer, name, deadline).await;
         let exchange =
             send(&client, RequestSigner::new(&outside, Some(keys), now)?.list_without_prefix(), deadline).await;
         // The server only reveals that a bucket is missing to a key that may list it.
-        report.is_wider = match exchange.status() {
+        report.has_wider_access = match exchange.status() {
             Some(403) => Some(false),
             Some(200 | 404) => Some(true),
             _ => None,
@@ -90,9 +83,9 @@ pub fn prove(
     block_on(iter(tests).buffered(MAX_CONCURRENT_LOCATIONS).collect::<Vec<_>>())?.into_iter().collect()
 }
 
-async fn test_location(client: &Client, signer: &RequestSigner, name: &str, deadline: Instant) -> Proof {
+async fn test_location(client: &Client, signer: &RequestSigner, name: &str, deadline: Instant) -> PermissionReport {
     let key = signer.key(name);
-    let mut report = Proof { calls: Vec::new(), is_wider: None, left: None };
+    let mut report = PermissionReport { operations: Vec::new(), has_wider_access: None, leftover_key: None };
     // The listings come first, because a HEAD response has no body that explains an error.
     for request in [signer.list_v1(), signer.list(&signer.key(""), None), signer.head_bucket()] {
         let exchange = send(client, request, deadline).await;
@@ -108,7 +101,7 @@ async fn test_location(client: &Client, signer: &RequestSigner, name: &str, dead
 
     let removal = send(client, signer.delete(&key, None), deadline).await;
     if !put.is_refusal() && !removal.is_ok() {
-        report.left = Some(key.clone());
+        report.leftover_key = Some(key.clone());
     }
     report.add(&removal);
 
@@ -118,14 +111,14 @@ async fn test_location(client: &Client, signer: &RequestSigner, name: &str, dead
         report.add(&send(client, signer.upload_part(&key, &upload_id, BODY.to_vec()), deadline).await);
         let removal = send(client, signer.abort_upload(&key, &upload_id), deadline).await;
         if !removal.is_ok() {
-            report.left = Some(key);
+            report.leftover_key = Some(key);
         }
         report.add(&removal);
     }
     report
 }
 
-impl Proof {
+impl PermissionReport {
     fn add(&mut self, exchange: &Exchange) {
         // After a denied write, a 404 still shows that reading is allowed.
         let is_ok = exchange.is_ok() || exchange.kind == RequestKind::Get && exchange.status() == Some(404);
@@ -138,6 +131,6 @@ impl Proof {
             }
             Err(reason) => Err(reason.clone()),
         };
-        self.calls.push(Call { operation: exchange.kind.operation(), answer: response });
+        self.operations.push(OperationTest { operation: exchange.kind.operation(), result: response });
     }
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use super::Place;
+use super::S3Location;
 
 /// `s3:PutObject` also covers the parts of a multipart upload.
 const OBJECT_ACTIONS: [&str; 4] = ["s3:AbortMultipartUpload", "s3:DeleteObject", "s3:GetObject", "s3:PutObject"];
@@ -15,8 +15,7 @@ const OBJECT_ACTIONS: [&str; 4] = ["s3:AbortMultipartUpload", "s3:DeleteObject",
 ///
 /// MinIO releases up to July 2025 only allow `HeadBucket` to keys that may list the bucket without a prefix.
 /// `is_old_minio` grants that too, although backups do not need it otherwise.
-// RENAME: backup_policy
-pub fn policy(locations: &[Place], is_old_minio: bool) -> Value {
+pub fn backup_policy(locations: &[S3Location], is_old_minio: bool) -> Value {
     let mut buckets: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for location in locations {
         buckets.entry(&location.bucket).or_default().insert(&location.prefix);
@@ -61,16 +60,16 @@ pub fn policy(locations: &[Place], is_old_minio: bool) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Trust;
+    use super::super::TlsTrust;
     use super::*;
 
     #[test]
     fn allows_access_only_under_the_prefixes() {
         let locations = ["a/c1/daily", "a/c10", "a/c1", "b", "b/c1"]
-            .map(|path| Place::parse(&format!("https://minio/{path}"), "r", Trust::Machine).unwrap());
+            .map(|path| S3Location::parse(&format!("https://minio/{path}"), "r", TlsTrust::System).unwrap());
         let arn = |path: &str| format!("arn:aws:s3:::{path}");
-        assert_eq!(policy(&locations, true)["Statement"].as_array().unwrap().len(), 5);
-        let policy = policy(&locations, false);
+        assert_eq!(backup_policy(&locations, true)["Statement"].as_array().unwrap().len(), 5);
+        let policy = backup_policy(&locations, false);
         assert_eq!(
             policy["Statement"],
             json!([

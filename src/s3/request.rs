@@ -7,7 +7,7 @@ use secrecy::ExposeSecret;
 
 use super::response::RequestKind;
 use super::sign::{encode_key, is_header_safe, query, sign_request};
-use super::{Keys, Place, Style};
+use super::{AddressingStyle, S3Credentials, S3Location};
 use crate::failure::{Failure, refused};
 use crate::redact::Redactor;
 
@@ -36,7 +36,7 @@ pub(super) struct RequestSigner {
     /// Empty, or ends with a slash.
     prefix: String,
     /// Without credentials, requests stay unsigned.
-    keys: Option<Keys>,
+    keys: Option<S3Credentials>,
     /// The time of the signatures.
     now: Timestamp,
 }
@@ -44,7 +44,7 @@ pub(super) struct RequestSigner {
 impl RequestSigner {
     /// # Errors
     /// Fails if the endpoint is not a valid URL, or if the credentials cannot be sent in a header.
-    pub(super) fn new(location: &Place, keys: Option<&Keys>, now: Timestamp) -> Result<Self, Failure> {
+    pub(super) fn new(location: &S3Location, keys: Option<&S3Credentials>, now: Timestamp) -> Result<Self, Failure> {
         let invalid_endpoint = || refused(format!("`{}` is no endpoint that can be asked", location.endpoint.url()));
         let base = Url::parse(location.endpoint.url()).map_err(|_| invalid_endpoint())?;
         let secrets = keys.into_iter().flat_map(|keys| [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]);
@@ -53,8 +53,8 @@ impl RequestSigner {
         }
         let mut bucket = base.clone();
         match location.style {
-            Style::Path => bucket.set_path(&format!("/{}/", location.bucket)),
-            Style::Host => {
+            AddressingStyle::Path => bucket.set_path(&format!("/{}/", location.bucket)),
+            AddressingStyle::Host => {
                 let host = format!("{}.{}", location.bucket, base.host_str().unwrap_or_default());
                 bucket.set_host(Some(&host)).map_err(|_| invalid_endpoint())?;
             }
@@ -192,7 +192,7 @@ impl RequestSigner {
     }
 }
 
-fn redactor(keys: &Keys, signature: &str) -> Redactor {
+fn redactor(keys: &S3Credentials, signature: &str) -> Redactor {
     let secrets = [Some(&keys.secret), keys.token.as_ref(), Some(&keys.access)].into_iter().flatten();
     Redactor::new(secrets.map(ExposeSecret::expose_secret).chain([signature]))
 }
@@ -212,7 +212,7 @@ mod tests {
                     .to_owned(),
             )
         };
-        redactor(&Keys::named(value, "x").unwrap(), "5e5a3e0123456789")
+        redactor(&S3Credentials::from_variables(value, "x").unwrap(), "5e5a3e0123456789")
     }
 
     #[test]
@@ -225,13 +225,13 @@ mod tests {
             "<a href=\"?t=sesame&#43;token&#x2F;==\">",
             "sesame%2Fsecret%2B1",
         ] {
-            let redacted = example_redactor().message(text, 999);
+            let redacted = example_redactor().external_message(text, 999);
             assert!(
                 !redacted.contains("sesame") && !redacted.contains("5e5a3e") && redacted.contains("***"),
                 "{redacted}"
             );
         }
-        assert_eq!(example_redactor().message("100% of a+b", 99), "100% of a+b");
-        assert_eq!(Redactor::default().message("a%2Fb", 99), "a%2Fb");
+        assert_eq!(example_redactor().external_message("100% of a+b", 99), "100% of a+b");
+        assert_eq!(Redactor::default().external_message("a%2Fb", 99), "a%2Fb");
     }
 }

@@ -11,7 +11,7 @@ use jiff::fmt::rfc2822;
 use reqwest::header::{DATE, HeaderMap};
 
 use super::xml::{element_text, has_element};
-use super::{Place, Trust};
+use super::{S3Location, TlsTrust};
 use crate::model::probe_result::{RequestOutcome, RequestResult};
 use crate::model::target;
 use crate::redact::Redactor;
@@ -126,7 +126,7 @@ impl Exchange {
         let header = |name: &str| headers.get(name).and_then(|value| value.to_str().ok()).map(str::to_owned);
         let text = String::from_utf8_lossy(body);
 
-        let is_safe_code = |code: &String| is_valid_code(code) && redactor.text(code) == *code;
+        let is_safe_code = |code: &String| is_valid_code(code) && redactor.redact(code) == *code;
         let code = header("x-minio-error-code").or_else(|| element_text(&text, "Code")).filter(is_safe_code);
         let message = header("x-minio-error-desc").or_else(|| element_text(&text, "Message"));
         let is_list = matches!(kind, RequestKind::List | RequestKind::ListV1);
@@ -146,12 +146,12 @@ impl Exchange {
         let response = S3Response {
             status,
             code: if is_invalid_list { Some("Failed to parse list bucket result".to_owned()) } else { code },
-            message: redactor.message(&message, MAX_MESSAGE_CHARS),
+            message: redactor.external_message(&message, MAX_MESSAGE_CHARS),
             date: header(DATE.as_str()).and_then(|date| rfc2822::parse(&date).ok()).map(|date| date.timestamp()),
             version: header("x-amz-version-id").filter(|_| kind == RequestKind::Put),
             etag: header("etag").filter(|_| kind == RequestKind::UploadPart),
             upload_id: element_text(&text, "UploadId").filter(|_| kind == RequestKind::CreateUpload && status < 300),
-            region: region.filter(|region| target::region(region).is_ok()),
+            region: region.filter(|region| target::parse_region(region).is_ok()),
             is_s3: is_s3(status, headers, &text),
         };
         Self { kind, response: Ok(response), is_not_s3: false, duration: Duration::ZERO }
@@ -167,7 +167,8 @@ impl Exchange {
         }
         causes.dedup();
         let timed_out = || "timeout awaiting response headers".to_owned();
-        let reason = error.map_or_else(timed_out, |_| Redactor::default().line(&causes.join(": "), MAX_MESSAGE_CHARS));
+        let reason =
+            error.map_or_else(timed_out, |_| Redactor::default().single_line(&causes.join(": "), MAX_MESSAGE_CHARS));
         Self { kind, response: Err(reason), is_not_s3: false, duration: Duration::ZERO }
     }
 
@@ -208,11 +209,11 @@ impl Exchange {
     }
 
     /// Classifies the exchange for the probe's log.
-    pub(super) fn to_result<'a>(&'a self, location: &'a Place) -> RequestResult<'a> {
+    pub(super) fn to_result<'a>(&'a self, location: &'a S3Location) -> RequestResult<'a> {
         let outcome = match &self.response {
             Ok(response) => self.classify(response),
             // OpenSSL, which the backup tools use, accepts a trusted CA certificate as a server certificate. rustls does not.
-            Err(error) if matches!(location.trust, Trust::Bundle(_)) && error.contains("CaUsedAsEndEntity") => {
+            Err(error) if matches!(location.trust, TlsTrust::Bundle(_)) && error.contains("CaUsedAsEndEntity") => {
                 RequestOutcome::CaAsServerCertificate
             }
             Err(error) => RequestOutcome::TransportError(error),
@@ -301,7 +302,7 @@ mod tests {
 
     /// Returns the log line for a response to a listing.
     fn line(status: u16, body: &str) -> String {
-        let location = Place::parse("http://minio:9000/b", "r", Trust::Machine).unwrap();
+        let location = S3Location::parse("http://minio:9000/b", "r", TlsTrust::System).unwrap();
         let exchange = Exchange::from_response(
             RequestKind::List,
             status,

@@ -8,8 +8,8 @@ use reqwest::{Certificate, Client, Url};
 
 use super::request::S3Request;
 use super::response::Exchange;
-use super::{Place, Trust};
-use crate::failure::{Failure, outside, refused};
+use super::{S3Location, TlsTrust};
+use crate::failure::{Failure, external, refused};
 use crate::http_client;
 use crate::suggestion::{Hint, placeholder};
 
@@ -17,14 +17,14 @@ use crate::suggestion::{Hint, placeholder};
 const MAX_BODY_BYTES: usize = 64 << 10;
 
 /// Returns an HTTP client with the TLS settings of `location`.
-pub(super) fn build_client(location: &Place) -> Result<Client, Failure> {
+pub(super) fn build_client(location: &S3Location) -> Result<Client, Failure> {
     let builder = http_client::builder().no_proxy();
     let builder = match &location.trust {
         // Plain HTTP must work on a machine without CA certificates.
-        _ if !location.is_encrypted() => builder.tls_certs_only([]),
-        Trust::Machine => builder,
-        Trust::Any | Trust::Unread { .. } => builder.tls_danger_accept_invalid_certs(true),
-        Trust::Bundle(pem) => {
+        _ if !location.uses_tls() => builder.tls_certs_only([]),
+        TlsTrust::System => builder,
+        TlsTrust::Any | TlsTrust::UnreadBundle { .. } => builder.tls_danger_accept_invalid_certs(true),
+        TlsTrust::Bundle(pem) => {
             let no_certificates = || {
                 refused("the CA bundle holds no certificate in PEM").hint(Hint::flag("--ca-file", placeholder("FILE")))
             };
@@ -36,7 +36,7 @@ pub(super) fn build_client(location: &Place) -> Result<Client, Failure> {
         }
     };
     builder.build().map_err(|_| {
-        outside("no certificates of authorities are on this machine, so no server can be trusted")
+        external("no certificates of authorities are on this machine, so no server can be trusted")
             .hint(Hint::flag("--ca-file", placeholder("FILE")))
     })
 }

@@ -11,7 +11,7 @@ use reqwest::header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue};
 use secrecy::ExposeSecret as _;
 use sha2::{Digest as _, Sha256};
 
-use super::Keys;
+use super::S3Credentials;
 use super::request::S3Request;
 
 /// Everything except the unreserved characters is percent-encoded.
@@ -34,7 +34,12 @@ pub(super) fn query(fields: &[(&str, &str)]) -> String {
 }
 
 /// Returns the headers that sign a request, and the signature.
-pub(super) fn sign_request(keys: &Keys, region: &str, now: Timestamp, request: &S3Request) -> (HeaderMap, String) {
+pub(super) fn sign_request(
+    keys: &S3Credentials,
+    region: &str,
+    now: Timestamp,
+    request: &S3Request,
+) -> (HeaderMap, String) {
     let time = now.strftime("%Y%m%dT%H%M%SZ").to_string();
     let day = now.strftime("%Y%m%d").to_string();
     let scope = format!("{day}/{region}/s3/aws4_request");
@@ -102,13 +107,13 @@ mod tests {
     use super::*;
 
     /// Returns the credentials of the example in the AWS documentation.
-    fn example_keys(token: Option<&str>) -> Keys {
+    fn example_keys(token: Option<&str>) -> S3Credentials {
         let value = |name: &str| match name {
             "AWS_ACCESS_KEY_ID" => Some("AKIAIOSFODNN7EXAMPLE".to_owned()),
             "AWS_SECRET_ACCESS_KEY" => Some("wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY".to_owned()),
             _ => token.map(str::to_owned),
         };
-        Keys::named(value, "x").unwrap()
+        S3Credentials::from_variables(value, "x").unwrap()
     }
 
     fn sign_example_list(token: Option<&str>) -> (HeaderMap, String) {

@@ -9,7 +9,7 @@ use reqwest::Client;
 use super::request::RequestSigner;
 use super::response::Exchange;
 use super::send::{send, send_and_read, time_left};
-use super::{Place, ProbeRecorder};
+use super::{ProbeRecorder, S3Location};
 use crate::model::probe::ProbeFinding;
 
 const BODY: &str =
@@ -24,7 +24,7 @@ const CLEANUP_TIME_DIVISOR: u32 = 3;
 /// Runs the test, records each request, and returns the exchanges.
 pub(super) async fn run(
     client: &Client,
-    location: &Place,
+    location: &S3Location,
     signer: &RequestSigner,
     name: &str,
     deadline: Instant,
@@ -104,6 +104,6 @@ async fn delete_marker<'a>(
 }
 
 fn record_leftover(recorder: &mut ProbeRecorder, message: &str) {
-    recorder.log.finding(ProbeFinding::Context, message);
+    recorder.log.push_finding(ProbeFinding::Context, message);
     recorder.add_summary(message);
 }

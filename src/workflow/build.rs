@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::Context as _;
 
 use super::{BuildOptions, RepositoryOptions};
-use crate::builder::{Extent, Folder};
+use crate::builder::{Extent, LocalFiles};
 use crate::failure::{Failure, hint_of, kind_of, refused};
 use crate::git::Repository;
 use crate::kustomize::restrict::Restrictor;
@@ -48,9 +48,9 @@ fn build_revision(request: &BuildRequest<'_>, revision: &str) -> anyhow::Result<
 fn build_local_folder(request: &BuildRequest<'_>) -> anyhow::Result<BuildReport> {
     let root = resolve_folder(request.folder).with_context(|| error_context(request.folder))?;
 
-    let builder = request.build.create_builder().with_checkout(format!("/{root}"));
+    let builder = request.build.create_builder().with_local_folder(format!("/{root}"));
     let built = builder
-        .build(&Folder, &root, request.restrictor, Extent::Whole)
+        .build(&LocalFiles, &root, request.restrictor, Extent::Whole)
         .map_err(|error| with_absolute_paths(&error, &root))?;
     let notes = builder.notes().iter().map(|note| restore_leading_slashes(note, &root)).collect();
     Ok(BuildReport { yaml: built.text, notes })
@@ -89,7 +89,7 @@ fn with_absolute_paths(error: &anyhow::Error, root: &RepoPath) -> anyhow::Error 
     let mut causes: Vec<String> =
         error.chain().map(|cause| restore_leading_slashes(&cause.to_string(), root)).collect();
     let message = causes.pop().unwrap_or_default();
-    let failure = Failure { kind: kind_of(error), fact: message, hint: hint_of(error).cloned() };
+    let failure = Failure { kind: kind_of(error), message, hint: hint_of(error).cloned() };
     causes.into_iter().rev().fold(failure.into(), anyhow::Error::context)
 }
 

@@ -3,9 +3,9 @@
 use anyhow::Context as _;
 use serde_json::Value;
 
-use crate::failure::{Failure, outside, refused};
-use crate::kubernetes::{Cluster, How, Listing, Wanted};
-use crate::model::live::{Reading, Trouble};
+use crate::failure::{Failure, external, refused};
+use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
+use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::suggestion::{Hint, placeholder};
@@ -20,7 +20,7 @@ pub(crate) struct NamespacedName {
 ///
 /// # Errors
 /// Refuses several selectors, and a selector without a namespace that does not match exactly one cluster.
-pub(crate) fn find(client: &Cluster, selectors: &[String]) -> anyhow::Result<NamespacedName> {
+pub(crate) fn find(client: &KubeClient, selectors: &[String]) -> anyhow::Result<NamespacedName> {
     let selector = match selectors {
         [] => None,
         [only] => Some(only.rsplit_once(':').map_or(only.as_str(), |(_, without_root)| without_root)),
@@ -33,7 +33,7 @@ pub(crate) fn find(client: &Cluster, selectors: &[String]) -> anyhow::Result<Nam
     }
 
     let clusters = list_clusters(client)
-        .map_err(|error| outside(error.fact).hint(cluster_hint()))
+        .map_err(|error| external(error.message).hint(cluster_hint()))
         .context("failed to find the cluster")?;
     let matching: Vec<_> =
         clusters.iter().filter(|cluster| selector.is_none_or(|name| cluster.name == name)).cloned().collect();
@@ -48,28 +48,27 @@ pub(crate) fn find(client: &Cluster, selectors: &[String]) -> anyhow::Result<Nam
 
 /// Reads a cluster and all Backups in its namespace. Returns `None` if the cluster does not exist.
 pub(crate) fn read(
-    client: &Cluster,
+    client: &KubeClient,
     namespace: &str,
     name: &str,
 ) -> anyhow::Result<Option<(ClusterState, Vec<BackupObject>)>> {
     let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name);
-    let wanted = Wanted { id: id.clone(), how: How::Whole };
-    let listing = Listing::within(PXC_GROUP, "v1", BACKUP_KIND, namespace);
+    let wanted = ReadRequest { id: id.clone(), detail: ReadDetail::Whole };
+    let listing = ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace);
     let (mut readings, mut lists) = client.read_and_list(&[wanted], &[listing]);
-    let to_failure = |error: Trouble| Failure { hint: error.hint, ..outside(error.fact) };
+    let to_failure = |error: RequestError| Failure { hint: error.hint, ..external(error.message) };
     let state = match readings.remove(&id) {
-        Some(Reading::Found(value)) => ClusterState::read(&value),
-        Some(Reading::Unread(error)) => return Err(to_failure(error)).context("failed to read the cluster"),
-        Some(Reading::Absent(_)) | None => return Ok(None),
+        Some(ReadResult::Found(value)) => ClusterState::from_value(&value),
+        Some(ReadResult::Unread(error)) => return Err(to_failure(error)).context("failed to read the cluster"),
+        Some(ReadResult::Absent(_)) | None => return Ok(None),
     };
     let backups = lists.remove(0).map_err(to_failure).context("failed to list the Backups")?;
-    let backups = BackupObject::read_all(&backups, &state.cr_version);
+    let backups = BackupObject::from_namespace_list(&backups, &state.cr_version);
     Ok(Some((state, backups)))
 }
 
 /// Returns the error for a cluster that does not exist. It names the existing clusters, if they can be listed.
-// RENAME: not_found_error
-pub(crate) fn absent(client: &Cluster, namespace: &str, name: &str) -> Failure {
+pub(crate) fn not_found_error(client: &KubeClient, namespace: &str, name: &str) -> Failure {
     let clusters = list_clusters(client).unwrap_or_default();
     refused(format!("there is no {PXC_KIND} `{namespace}/{name}`{}", describe_clusters(&clusters))).hint(cluster_hint())
 }
@@ -78,12 +77,12 @@ fn cluster_hint() -> Hint {
     Hint::flag("--cluster", placeholder("NAMESPACE/NAME"))
 }
 
-fn list_clusters(client: &Cluster) -> Result<Vec<NamespacedName>, Trouble> {
-    let listing = Listing {
+fn list_clusters(client: &KubeClient) -> Result<Vec<NamespacedName>, RequestError> {
+    let listing = ListRequest {
         group: PXC_GROUP.to_owned(),
         version: "v1".to_owned(),
         kind: PXC_KIND.to_owned(),
-        ..Listing::default()
+        ..ListRequest::default()
     };
     let metadata_field =
         |object: &Value, field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();

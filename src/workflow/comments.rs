@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use super::forges::{connect, project};
-use crate::failure::outside;
-use crate::forge::{Commented, Environment, Forge, Kind, Marker};
+use super::forges::{connect, detect_project};
+use crate::failure::external;
+use crate::forge::{CommentCounts, Forge, ForgeEnvironment, ForgeKind, Marker};
 use crate::git::{Remote, Repository};
 use crate::suggestion::{Hint, placeholder};
 
@@ -12,7 +12,7 @@ pub(crate) struct CommentRequest<'a> {
     /// `None` selects the default remote.
     pub(crate) remote: Option<&'a str>,
     /// Overrides the detected type of forge.
-    pub(crate) forge: Option<Kind>,
+    pub(crate) forge: Option<ForgeKind>,
     /// The time limit for each request.
     pub(crate) timeout: Duration,
     /// The kind of report, such as `preview`. Earlier comments of the same kind are replaced.
@@ -26,7 +26,7 @@ pub(crate) struct CommentRequest<'a> {
 
 pub(crate) struct PostedComments {
     pub(crate) pull_request: u64,
-    pub(crate) operation: Commented,
+    pub(crate) operation: CommentCounts,
 }
 
 /// `render` receives the forge's size limit for a comment, and returns the text of each comment.
@@ -35,30 +35,30 @@ pub(crate) fn post_comments(
     request: &CommentRequest<'_>,
     render: impl FnOnce(usize) -> Vec<String>,
 ) -> anyhow::Result<PostedComments> {
-    let remote = repository.remote_for(request.remote, request.timeout)?;
-    let forge = connect(project(&remote, request.forge)?, request.timeout)?;
-    let pull_request = match request.pull_request.or_else(|| Environment::read().pull_request(&forge.project)) {
+    let remote = repository.open_remote(request.remote, request.timeout)?;
+    let forge = connect(detect_project(&remote, request.forge)?, request.timeout)?;
+    let pull_request = match request.pull_request.or_else(|| ForgeEnvironment::read().pull_request(&forge.project)) {
         Some(number) => number,
         None => find_pull_request(&forge, &remote, request)?,
     };
 
-    let comments = render(forge.project.kind.limit());
-    let operation = forge.comment(pull_request, request.kind, &comments)?;
+    let comments = render(forge.project.kind.max_text_bytes());
+    let operation = forge.sync_comments(pull_request, request.kind, &comments)?;
     Ok(PostedComments { pull_request, operation })
 }
 
 fn find_pull_request(forge: &Forge, remote: &Remote<'_>, request: &CommentRequest<'_>) -> anyhow::Result<u64> {
-    let branch = remote.bare(request.branch);
-    if let Some(pull) = forge.open_pull(branch)? {
+    let branch = remote.short_branch_name(request.branch);
+    if let Some(pull) = forge.find_open_pull(branch)? {
         return Ok(pull.number);
     }
     if let Some((base, marker)) = request.closed_pull
-        && let Some(pull) = forge.find(branch, remote.bare(base), marker)?
+        && let Some(pull) = forge.find(branch, remote.short_branch_name(base), marker)?
     {
         return Ok(pull.number);
     }
 
     let state = if request.closed_pull.is_some() { "known" } else { "open" };
     let message = format!("there is no {state} pull request of `{branch}`");
-    Err(outside(message).hint(Hint::flag("--pull-request", placeholder("NUMBER"))).into())
+    Err(external(message).hint(Hint::flag("--pull-request", placeholder("NUMBER"))).into())
 }

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::recovery::config_in;
-use super::roots::clusters_of;
-use crate::builder::{Builder, Choice};
+use super::recovery::read_committed_config;
+use super::roots::load_root_clusters;
+use crate::builder::{Builder, BuilderChoice};
 use crate::discovery;
 use crate::git::{Repository, Tree};
 use crate::model::cluster::Cluster;
@@ -15,8 +15,8 @@ pub(crate) fn cluster_names(repository: &Repository) -> anyhow::Result<BTreeSet<
 
     let mut names = BTreeSet::new();
     for cluster in &clusters {
-        let short_name = cluster.id.short();
-        let is_unique = clusters.iter().filter(|other| other.id.short() == short_name).count() == 1;
+        let short_name = cluster.id.namespaced_name();
+        let is_unique = clusters.iter().filter(|other| other.id.namespaced_name() == short_name).count() == 1;
         names.insert(if is_unique { short_name } else { cluster.id.to_string() });
     }
     Ok(names)
@@ -29,7 +29,7 @@ pub(crate) fn storage_names(repository: &Repository) -> anyhow::Result<BTreeSet<
 
 /// Returns the targets that `leeward.yaml` defines.
 pub(crate) fn target_names(repository: &Repository) -> anyhow::Result<BTreeSet<String>> {
-    let config = config_in(&default_tree(repository)?)?.unwrap_or_default();
+    let config = read_committed_config(&default_tree(repository)?)?.unwrap_or_default();
     let cluster_targets = config.clusters.values().flat_map(|entry| entry.targets.keys());
     Ok(config.targets.keys().chain(cluster_targets).cloned().collect())
 }
@@ -40,17 +40,17 @@ pub(crate) fn incident_ids(repository: &Repository) -> anyhow::Result<BTreeSet<S
     let proposed = branches.iter().filter_map(|(name, _)| name.split('/').nth(1).map(str::to_owned));
 
     let tree = default_tree(repository)?;
-    let merged = discovery::incidents(&tree, &tree.walk()?)?;
-    Ok(merged.iter().filter_map(|file| Some(file.read().ok()?.id)).chain(proposed).collect())
+    let merged = discovery::find_incident_files(&tree, &tree.walk()?)?;
+    Ok(merged.iter().filter_map(|file| Some(file.parse().ok()?.id)).chain(proposed).collect())
 }
 
 /// Skips the folders that the built-in builder cannot build.
 fn load_clusters(repository: &Repository) -> anyhow::Result<Vec<Cluster>> {
     let tree = default_tree(repository)?;
-    let roots = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
+    let roots = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?.roots;
 
-    let builder = Builder::new(Choice::Builtin, None);
-    Ok(roots.iter().filter_map(|root| clusters_of(&tree, root, &builder).ok()).flatten().collect())
+    let builder = Builder::new(BuilderChoice::Builtin, None);
+    Ok(roots.iter().filter_map(|root| load_root_clusters(&tree, root, &builder).ok()).flatten().collect())
 }
 
 fn default_tree(repository: &Repository) -> anyhow::Result<Tree<'_>> {

@@ -15,20 +15,18 @@ use crate::model::path::RepoPath;
 use crate::model::target_entry::TargetEntry;
 use crate::suggestion::Hint;
 use crate::workflow::BuildOptions;
-use crate::workflow::recovery::{config_in, one_cluster};
-use crate::workflow::roots::clusters_of;
+use crate::workflow::recovery::{read_committed_config, select_one_cluster};
+use crate::workflow::roots::load_root_clusters;
 
 /// A repository that is read on first use, because building its clusters is slow and often unnecessary.
-// RENAME: LazyRepository
-pub(crate) struct Git<'a> {
+pub(crate) struct LazyRepository<'a> {
     repo: &'a Path,
     base: Option<&'a str>,
-    cache: OnceCell<Known>,
+    cache: OnceCell<DeclaredClusters>,
 }
 
 /// The clusters, configuration and incidents at one revision.
-// RENAME: DeclaredClusters
-pub(crate) struct Known {
+pub(crate) struct DeclaredClusters {
     pub(crate) clusters: Vec<Cluster>,
     /// `leeward.yaml`.
     config: Config,
@@ -38,9 +36,8 @@ pub(crate) struct Known {
     pub(crate) unread: Vec<(RepoPath, anyhow::Error)>,
 }
 
-impl<'a> Git<'a> {
-    // RENAME: new
-    pub(crate) fn of(repo: &'a Path, base: Option<&'a str>) -> Self {
+impl<'a> LazyRepository<'a> {
+    pub(crate) fn new(repo: &'a Path, base: Option<&'a str>) -> Self {
         Self { repo, base, cache: OnceCell::new() }
     }
 
@@ -48,12 +45,11 @@ impl<'a> Git<'a> {
     ///
     /// # Errors
     /// Fails if there is no repository, or if any root cannot be built.
-    // RENAME: declared
-    pub(crate) fn known(&self) -> anyhow::Result<&Known> {
+    pub(crate) fn declared(&self) -> anyhow::Result<&DeclaredClusters> {
         if let Some(declared) = self.cache.get() {
             return Ok(declared);
         }
-        let mut declared = Known::read(self.repo, self.base)?;
+        let mut declared = DeclaredClusters::read(self.repo, self.base)?;
         if !declared.unread.is_empty() {
             return Err(declared.unread.swap_remove(0).1);
         }
@@ -61,49 +57,48 @@ impl<'a> Git<'a> {
     }
 }
 
-impl Known {
+impl DeclaredClusters {
     /// Reads a repository. Roots that cannot be built are listed in `unread`, and are not an error.
     pub(crate) fn read(repo: &Path, base: Option<&str>) -> anyhow::Result<Self> {
         let repository = Repository::open(repo)?;
         let base = repository.base(base)?;
         let tree = repository.tree(&base.commit)?;
         let builder = BuildOptions::default().create_builder();
-        let discovered = discovery::survey(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
+        let discovered = discovery::discover(&tree, &tree.walk()?, &tree.remote_addresses()?)?;
 
         let mut clusters = Vec::new();
         let mut unread = Vec::new();
         for root in &discovered.roots {
-            let read = clusters_of(&tree, root, &builder);
+            let read = load_root_clusters(&tree, root, &builder);
             match read.with_context(|| format!("failed to read the clusters of {}", base.name)) {
                 Ok(found) => clusters.extend(found),
                 Err(error) => unread.push((root.path.clone(), error)),
             }
         }
-        let incidents = discovered.incidents.iter().filter_map(|file| file.read().ok()).collect();
-        Ok(Self { clusters, config: config_in(&tree)?.unwrap_or_default(), incidents, unread })
+        let incidents = discovered.incidents.iter().filter_map(|file| file.parse().ok()).collect();
+        Ok(Self { clusters, config: read_committed_config(&tree)?.unwrap_or_default(), incidents, unread })
     }
 
     /// Returns the named cluster, or the only cluster if `names` is empty. Refuses anything but exactly one match.
-    // RENAME: select_one
-    pub(crate) fn one(&self, names: &[String]) -> Result<&Cluster, Failure> {
+    pub(crate) fn select_one(&self, names: &[String]) -> Result<&Cluster, Failure> {
         match names {
-            [] | [_] => one_cluster(&self.clusters, names.first().map(String::as_str)),
+            [] | [_] => select_one_cluster(&self.clusters, names.first().map(String::as_str)),
             [first, ..] => Err(usage("only one cluster can be probed at a time").hint(Hint::flag("--cluster", first))),
         }
     }
 
     /// Returns the clusters that match any of `names`, or all clusters if `names` is empty.
-    // RENAME: select
-    pub(crate) fn meant(&self, names: &[String]) -> Vec<&Cluster> {
-        let is_selected = |cluster: &&Cluster| names.is_empty() || names.iter().any(|name| cluster.id.is_named(name));
+    pub(crate) fn select(&self, names: &[String]) -> Vec<&Cluster> {
+        let is_selected =
+            |cluster: &&Cluster| names.is_empty() || names.iter().any(|name| cluster.id.matches_selector(name));
         self.clusters.iter().filter(is_selected).collect()
     }
 
     /// Returns `NAMESPACE/NAME`, with the root in front if that is ambiguous.
-    // RENAME: display_name
-    pub(crate) fn shown(&self, id: &ClusterId) -> String {
-        let is_unique = self.clusters.iter().filter(|other| other.id.short() == id.short()).count() == 1;
-        if is_unique { id.short() } else { id.to_string() }
+    pub(crate) fn display_name(&self, id: &ClusterId) -> String {
+        let is_unique =
+            self.clusters.iter().filter(|other| other.id.namespaced_name() == id.namespaced_name()).count() == 1;
+        if is_unique { id.namespaced_name() } else { id.to_string() }
     }
 
     /// Returns the targets of a cluster in `leeward.yaml`: its own, then the global ones that it does not override.

@@ -4,12 +4,11 @@ use crate::failure::{self, Failure};
 use crate::redact;
 
 /// Returns the redacted messages of an error and its causes, outermost first. Skips a cause that its parent quotes.
-// RENAME: error_messages
-pub fn causes(error: &anyhow::Error) -> Vec<String> {
+pub fn error_messages(error: &anyhow::Error) -> Vec<String> {
     let mut messages: Vec<String> = Vec::new();
     for cause in error.chain().map(ToString::to_string) {
         if messages.last().is_none_or(|parent| !parent.contains(&cause)) {
-            messages.push(redact::text(&cause));
+            messages.push(redact::url_credentials(&cause));
         }
     }
 
@@ -17,7 +16,6 @@ pub fn causes(error: &anyhow::Error) -> Vec<String> {
 }
 
 /// Converts the error of an optional step, such as posting a comment, into a failure to show beside the report.
-// RENAME: to_external_failure
-pub(crate) fn outside(error: &anyhow::Error) -> Failure {
-    Failure { hint: failure::hint_of(error).cloned(), ..failure::outside(causes(error).join(": ")) }
+pub(crate) fn to_external_failure(error: &anyhow::Error) -> Failure {
+    Failure { hint: failure::hint_of(error).cloned(), ..failure::external(error_messages(error).join(": ")) }
 }

@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
-use crate::s3::Keys;
+use crate::s3::S3Credentials;
 use crate::suggestion::{Hint, placeholder};
 
 /// The size limit for a file with keys or certificates.
@@ -36,23 +36,22 @@ pub(crate) fn read(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result
 }
 
 /// Reads a text file of at most `max_bytes`. An error carries `hint`.
-// RENAME: read_text
-pub(crate) fn text(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<String, Failure> {
+pub(crate) fn read_text(path: &Path, max_bytes: u64, hint: impl Into<Hint>) -> Result<String, Failure> {
     let hint: Hint = hint.into();
-    decoded(&read(path, max_bytes, &hint)?, hint)
+    decode_text(&read(path, max_bytes, &hint)?, hint)
 }
 
 /// Decodes UTF-8, or the UTF-16 that Windows tools write. An error carries `hint`.
-// RENAME: decode_text
-pub(crate) fn decoded(bytes: &[u8], hint: impl Into<Hint>) -> Result<String, Failure> {
+pub(crate) fn decode_text(bytes: &[u8], hint: impl Into<Hint>) -> Result<String, Failure> {
     encoding::text(bytes).map(Cow::into_owned).map_err(|reason| refused(format!("it is {reason}")).hint(hint))
 }
 
 /// Reads the S3 keys in a `--credentials` file.
-// RENAME: read_keys
-pub(crate) fn keys(file: &Path) -> anyhow::Result<Keys> {
-    text(file, MAX_CREDENTIALS_BYTES, Hint::flag("--credentials", placeholder("FILE")))
-        .and_then(|content| Keys::of_file(&content, aws_profile().as_deref(), format!("of file `{}`", file.display())))
+pub(crate) fn read_keys(file: &Path) -> anyhow::Result<S3Credentials> {
+    read_text(file, MAX_CREDENTIALS_BYTES, Hint::flag("--credentials", placeholder("FILE")))
+        .and_then(|content| {
+            S3Credentials::from_file(&content, aws_profile().as_deref(), format!("of file `{}`", file.display()))
+        })
         .with_context(|| format!("failed to read credentials `{}`", file.display()))
 }
 
@@ -63,26 +62,23 @@ fn aws_profile() -> Option<String> {
 
 /// Reads S3 keys from the `AWS_*` variables. They may belong to an unrelated storage.
 #[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
-// RENAME: keys_from_environment
-pub(crate) fn keys_of_environment() -> Option<Keys> {
-    Keys::named(|name| std::env::var(name).ok(), "of the environment")
+pub(crate) fn keys_from_environment() -> Option<S3Credentials> {
+    S3Credentials::from_variables(|name| std::env::var(name).ok(), "of the environment")
 }
 
 /// Reads the administrator's keys from the variables that configure a MinIO server.
 #[expect(clippy::disallowed_methods, reason = "secrets come from the environment or files, never from arguments")]
-// RENAME: minio_root_keys_from_environment
-pub(crate) fn keys_of_minio() -> Option<Keys> {
+pub(crate) fn minio_root_keys_from_environment() -> Option<S3Credentials> {
     let read_variable = |name: &str| match name {
         "AWS_ACCESS_KEY_ID" => std::env::var("MINIO_ROOT_USER").ok(),
         "AWS_SECRET_ACCESS_KEY" => std::env::var("MINIO_ROOT_PASSWORD").ok(),
         _ => None,
     };
-    Keys::named(read_variable, "of the environment")
+    S3Credentials::from_variables(read_variable, "of the environment")
 }
 
 /// Reads the PEM certificates of `--ca-file`, if it is set.
-// RENAME: read_ca_file
-pub(crate) fn certificates(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>>> {
+pub(crate) fn read_ca_file(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>>> {
     let Some(file) = file else { return Ok(None) };
 
     read(file, MAX_CREDENTIALS_BYTES, Hint::flag("--ca-file", placeholder("FILE")))
@@ -91,14 +87,12 @@ pub(crate) fn certificates(file: Option<&Path>) -> anyhow::Result<Option<Vec<u8>
 }
 
 /// Decodes one entry in the `data` of a Kubernetes Secret.
-// RENAME: decode_secret_entry
-pub(crate) fn of_secret(secret: &Value, key: &str) -> Option<Vec<u8>> {
+pub(crate) fn decode_secret_entry(secret: &Value, key: &str) -> Option<Vec<u8>> {
     base64::engine::general_purpose::STANDARD.decode(secret["data"][key].as_str()?).ok()
 }
 
 /// Checks that an output folder is empty or does not exist yet.
-// RENAME: check_empty_folder
-pub(crate) fn check_unused(folder: &Path, hint: impl Into<Hint>) -> Result<(), Failure> {
+pub(crate) fn check_empty_folder(folder: &Path, hint: impl Into<Hint>) -> Result<(), Failure> {
     if folder.exists() && !folder.is_dir() {
         return Err(refused("it is not a folder").hint(hint));
     }

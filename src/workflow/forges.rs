@@ -7,21 +7,22 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::failure::{Failure, usage};
-use crate::forge::{Did, Environment, Forge, Kind, Project, PullRequest, State, Token};
+use crate::forge::{
+    Forge, ForgeEnvironment, ForgeKind, Project, PullRequest, PullRequestAction, PullRequestState, Token,
+};
 use crate::git::{Remote, Repository};
-use crate::report::PullLine;
+use crate::report::PullRequestResult;
 use crate::suggestion::{Hint, placeholder};
-use crate::workflow::recovery::config_in;
+use crate::workflow::recovery::read_committed_config;
 
 /// Returns the remote's project on its forge. `kind` overrides the detected type of forge.
-// RENAME: detect_project
-pub(crate) fn project(remote: &Remote<'_>, kind: Option<Kind>) -> Result<Project, Failure> {
-    Project::detect(remote.url(), kind, &Environment::read())
+pub(crate) fn detect_project(remote: &Remote<'_>, kind: Option<ForgeKind>) -> Result<Project, Failure> {
+    Project::detect(remote.url(), kind, &ForgeEnvironment::read())
 }
 
 /// Creates a client without sending a request. `timeout` applies to each request.
 pub(crate) fn connect(project: Project, timeout: Duration) -> Result<Forge, Failure> {
-    let token = Token::choose(&project, &Environment::read())?;
+    let token = Token::choose(&project, &ForgeEnvironment::read())?;
     Forge::connect(project, token, timeout)
 }
 
@@ -29,10 +30,10 @@ pub(crate) fn connect(project: Project, timeout: Duration) -> Result<Forge, Fail
 pub(crate) fn require_configured_context(flag: Option<&str>, repo: &Path, base: Option<&str>) -> anyhow::Result<()> {
     let Some(flag) = flag else { return Ok(()) };
 
-    if Repository::is_around(repo) {
+    if Repository::is_inside_repository(repo) {
         let repository = Repository::open(repo)?;
         let tree = repository.tree(&repository.base(base)?.commit)?;
-        if config_in(&tree)?.is_some_and(|config| config.has_contexts()) {
+        if read_committed_config(&tree)?.is_some_and(|config| config.has_contexts()) {
             return Ok(());
         }
     }
@@ -44,31 +45,30 @@ pub(crate) fn require_configured_context(flag: Option<&str>, repo: &Path, base: 
 /// Returns whether the URL of the default remote belongs to a known forge. Sends no request.
 pub(crate) fn is_on_forge(repository: &Repository) -> bool {
     let url = repository.remote_url().ok().flatten();
-    url.is_some_and(|url| Project::detect(&url, None, &Environment::read()).is_ok())
+    url.is_some_and(|url| Project::detect(&url, None, &ForgeEnvironment::read()).is_ok())
 }
 
 /// Returns the name that reports use for the state of a pull request.
-// RENAME: state_name
-pub(crate) fn state_word(state: &State) -> &'static str {
+pub(crate) fn state_name(state: &PullRequestState) -> &'static str {
     match state {
-        State::Open => "open",
-        State::Draft => "draft",
-        State::Closed => "closed",
-        State::Merged { .. } => "merged",
+        PullRequestState::Open => "open",
+        PullRequestState::Draft => "draft",
+        PullRequestState::Closed => "closed",
+        PullRequestState::Merged { .. } => "merged",
     }
 }
 
 /// Converts a pull request into its entry in a report.
-pub(crate) fn pull_line(pull: &PullRequest, operation: Did) -> PullLine {
+pub(crate) fn pull_line(pull: &PullRequest, operation: PullRequestAction) -> PullRequestResult {
     let merged_as = match &pull.state {
-        State::Merged { commit } => commit.clone(),
+        PullRequestState::Merged { commit } => commit.clone(),
         _ => None,
     };
-    PullLine {
+    PullRequestResult {
         number: pull.number,
         url: pull.url.clone(),
         operation: operation.as_str().to_owned(),
-        state: state_word(&pull.state).to_owned(),
+        state: state_name(&pull.state).to_owned(),
         merged_as,
     }
 }

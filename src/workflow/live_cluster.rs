@@ -10,21 +10,20 @@ use std::time::Duration;
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
 use crate::git::Repository;
-use crate::kubernetes::{Access, Cluster as KubeClient};
+use crate::kubernetes::{KubeClient, KubeOptions};
 use crate::model::cluster::ClusterId;
-use crate::model::name::nearest_cluster;
+use crate::model::name::closest_cluster_name;
 use crate::suggestion::{ArgumentValue, Hint};
 use crate::workflow::cluster_lookup::{self, NamespacedName};
-use crate::workflow::recovery::{config_in, load_fleet};
+use crate::workflow::recovery::{load_fleet, read_committed_config};
 use crate::workflow::{BuildOptions, sites};
 
-// RENAME: ClusterSelector
-pub(crate) struct Selector<'a> {
+pub(crate) struct ClusterSelector<'a> {
     pub(crate) repo: &'a Path,
     pub(crate) base: Option<&'a str>,
     /// The values of `--cluster`, as `[ROOT:][NAMESPACE/]NAME`.
     pub(crate) names: &'a [String],
-    pub(crate) access: Access,
+    pub(crate) access: KubeOptions,
 }
 
 /// A cluster on an API server.
@@ -47,7 +46,7 @@ impl LiveCluster {
     }
 }
 
-impl Selector<'_> {
+impl ClusterSelector<'_> {
     /// Connects to the cluster's API server.
     ///
     /// # Errors
@@ -56,12 +55,12 @@ impl Selector<'_> {
         let has_root_prefix = self.names.iter().any(|name| name.contains(':'));
         let fleet = match self.load_fleet() {
             Ok(fleet) => fleet,
-            Err(error) if has_root_prefix && Repository::is_around(self.repo) => return Err(error),
+            Err(error) if has_root_prefix && Repository::is_inside_repository(self.repo) => return Err(error),
             // Without a root, the flags select a live object and make no claim about Git.
             Err(_) => Fleet::default(),
         };
 
-        let is_selected = |id: &&ClusterId| self.names.iter().all(|name| id.is_named(name));
+        let is_selected = |id: &&ClusterId| self.names.iter().all(|name| id.matches_selector(name));
         let mut candidates: Vec<&ClusterId> = fleet.clusters().filter(is_selected).collect();
         if has_root_prefix && candidates.is_empty() && fleet.config().has_contexts() {
             return Err(self.unknown_cluster(&fleet).into());
@@ -85,7 +84,7 @@ impl Selector<'_> {
                 if mismatch.is_certain() {
                     return Err(failure.into());
                 }
-                identity_note = Some(format!("{}; {}", failure.fact, failure.hint_text().unwrap_or_default()));
+                identity_note = Some(format!("{}; {}", failure.message, failure.hint_text().unwrap_or_default()));
             }
         }
 
@@ -99,7 +98,7 @@ impl Selector<'_> {
         let timeout = self.access.deadline.max(Duration::from_secs(1));
         let builder = BuildOptions { timeout, ..BuildOptions::default() }.create_builder();
 
-        load_fleet(&tree, &builder, config_in(&tree)?.unwrap_or_default())
+        load_fleet(&tree, &builder, read_committed_config(&tree)?.unwrap_or_default())
     }
 
     /// Returns the refusal of a mistyped or unbuildable root, which must not fall back to the current context.
@@ -107,14 +106,14 @@ impl Selector<'_> {
         let name = &self.names[0];
         let known: Vec<String> = fleet.clusters().map(ToString::to_string).collect();
         let known: Vec<&str> = known.iter().map(String::as_str).collect();
-        let suggestion = ArgumentValue::known_or(nearest_cluster(name, &known), "NAMESPACE/NAME");
+        let suggestion = ArgumentValue::known_or(closest_cluster_name(name, &known), "NAMESPACE/NAME");
 
         refused(format!("the base builds no cluster `{}`", name.escape_debug()))
             .hint(Hint::flag("--cluster", suggestion))
     }
 
     /// Chooses the API server: the requested context if a candidate may run there, or else the configured one.
-    fn choose_access(&self, fleet: &Fleet, candidates: &[&ClusterId]) -> Result<Access, Failure> {
+    fn choose_access(&self, fleet: &Fleet, candidates: &[&ClusterId]) -> Result<KubeOptions, Failure> {
         let Some(first) = candidates.first() else { return Ok(self.access.clone()) };
 
         if let Some(context) = &self.access.context {

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::builder::{Builder, Choice};
+use crate::builder::{Builder, BuilderChoice};
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The GitOps repository and the revision to read.
@@ -30,20 +30,20 @@ impl RepositoryOptions {
 /// How kustomizations are built.
 #[derive(Debug, Clone, Copy)]
 pub struct BuildOptions {
-    pub choice: Choice,
+    pub choice: BuilderChoice,
     /// The time limit for one run of the `kustomize` or `kubectl` program.
     pub timeout: Duration,
 }
 
 impl Default for BuildOptions {
     fn default() -> Self {
-        Self { choice: Choice::Auto, timeout: Duration::from_mins(1) }
+        Self { choice: BuilderChoice::Auto, timeout: Duration::from_mins(1) }
     }
 }
 
 impl BuildOptions {
     #[expect(clippy::disallowed_methods, reason = "PATH is not a setting of leeward")]
     pub fn create_builder(self) -> Builder {
-        Builder::new(self.choice, std::env::var_os("PATH").as_deref()).with_deadline(self.timeout)
+        Builder::new(self.choice, std::env::var_os("PATH").as_deref()).with_timeout(self.timeout)
     }
 }

@@ -4,17 +4,15 @@ use std::collections::BTreeMap;
 
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
-use crate::report::few;
+use crate::report::abbreviate_list;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// A revert that breaks the backups of one cluster.
-// RENAME: HarmfulRevert
-pub(crate) struct Reverted<'a> {
+pub(crate) struct HarmfulRevert<'a> {
     /// The incident before the revert.
     pub(crate) incident: &'a Incident,
     /// Whether an earlier stage of the incident stays in Git.
-    // RENAME: keeps_earlier_stage
-    pub(crate) is_left: bool,
+    pub(crate) keeps_earlier_stage: bool,
     /// The display name of the cluster.
     pub(crate) cluster: String,
     /// A description of the damage.
@@ -22,28 +20,30 @@ pub(crate) struct Reverted<'a> {
 }
 
 /// Returns one warning for each group of clusters that lose the same stage with the same damage.
-// RENAME: revert_warnings
-pub(crate) fn findings(reverts: &[Reverted<'_>]) -> Vec<Finding> {
-    let mut groups: BTreeMap<(String, &str), Vec<&Reverted<'_>>> = BTreeMap::new();
+pub(crate) fn revert_warnings(reverts: &[HarmfulRevert<'_>]) -> Vec<Finding> {
+    let mut groups: BTreeMap<(String, &str), Vec<&HarmfulRevert<'_>>> = BTreeMap::new();
     for revert in reverts {
         let Incident { id, stage, .. } = revert.incident;
-        let removed =
-            if revert.is_left { format!("stage {} of `{id}`", stage.as_str()) } else { format!("recovery `{id}`") };
+        let removed = if revert.keeps_earlier_stage {
+            format!("stage {} of `{id}`", stage.as_str())
+        } else {
+            format!("recovery `{id}`")
+        };
         groups.entry((removed, &revert.harm)).or_default().push(revert);
     }
 
     let mut warnings = Vec::new();
     for ((removed, harm), group) in groups {
         let clusters: Vec<&str> = group.iter().map(|revert| revert.cluster.as_str()).collect();
-        let message = format!("{} without {removed}: {harm}", few(&clusters));
+        let message = format!("{} without {removed}: {harm}", abbreviate_list(&clusters));
         warnings.push(Finding::warn("stage-reverted", message).hint(suggest_command(group[0])));
     }
 
     warnings
 }
 
-fn suggest_command(revert: &Reverted<'_>) -> SuggestedCommand {
-    if revert.is_left {
+fn suggest_command(revert: &HarmfulRevert<'_>) -> SuggestedCommand {
+    if revert.keeps_earlier_stage {
         SuggestedCommand::leeward(Subcommand::Status).flag("--incident", &revert.incident.id)
     } else {
         // Backups go to the original storage again, which may still be broken.

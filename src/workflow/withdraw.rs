@@ -4,16 +4,16 @@
 use std::time::Duration;
 
 use super::RepositoryOptions;
-use super::errors::outside;
-use super::forges::{connect, project, pull_line};
-use super::incidents::{Branches, IncidentStages, branch_name, read_branches};
+use super::errors::to_external_failure;
+use super::forges::{connect, detect_project, pull_line};
+use super::incidents::{IncidentBranches, IncidentStages, branch_name, read_branches};
 use crate::failure::{Failure, refused};
-use crate::forge::{self, Did, Kept, Marker, State};
-use crate::git::{Base, Remote, Repository, Withdrawn};
+use crate::forge::{self, Marker, PullRequestAction, PullRequestOutcome, PullRequestState};
+use crate::git::{Base, BranchDeletion, Remote, Repository};
 use crate::lifecycle::{self, BackupEvidence, IncidentState, Rollout, Undo};
 use crate::model::git_address::GitAddress;
 use crate::model::incident::Stage;
-use crate::model::name::{IncidentId, nearest};
+use crate::model::name::{IncidentId, closest_name};
 use crate::redact;
 use crate::report::{RemoteLine, Removal, WithdrawalReport};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
@@ -26,7 +26,7 @@ pub(crate) struct WithdrawRequest {
     /// `None` selects the default remote.
     pub(crate) remote: Option<String>,
     /// `None` detects the forge from the remote's address.
-    pub(crate) forge: Option<forge::Kind>,
+    pub(crate) forge: Option<forge::ForgeKind>,
     /// The time limit for each call of Git and of the forge.
     pub(crate) timeout: Duration,
 }
@@ -56,8 +56,8 @@ fn fetch_remote<'a>(repository: &'a Repository, request: &WithdrawRequest) -> an
         return Ok(None);
     }
 
-    let remote = repository.remote_for(request.remote.as_deref(), request.timeout)?;
-    remote.freshen(request.repository.base.as_deref().map(|base| remote.bare(base)))?;
+    let remote = repository.open_remote(request.remote.as_deref(), request.timeout)?;
+    remote.fetch_base_and_proposals(request.repository.base.as_deref().map(|base| remote.short_branch_name(base)))?;
     Ok(Some(remote))
 }
 
@@ -67,7 +67,7 @@ struct Withdrawal<'a> {
     repository: &'a Repository,
     remote: Option<Remote<'a>>,
     base: Base,
-    branches: Branches,
+    branches: IncidentBranches,
     stages: IncidentStages,
 }
 
@@ -80,11 +80,11 @@ impl Withdrawal<'_> {
         let mut notes = Vec::new();
         let (pull_request, forge_failure) = match self.close_pull_request(&branch, stage, &deleted, &mut notes) {
             Ok(pull_request) => (pull_request, None),
-            Err(error) => (None, Some(outside(&error))),
+            Err(error) => (None, Some(to_external_failure(&error))),
         };
 
-        let was_closed = pull_request.as_ref().is_some_and(|result| result.did == Did::Closed);
-        let was_withdrawn = deleted.here.is_some() || deleted.there.is_some() || was_closed;
+        let was_closed = pull_request.as_ref().is_some_and(|result| result.action == PullRequestAction::Closed);
+        let was_withdrawn = deleted.local_tip.is_some() || deleted.remote_tip.is_some() || was_closed;
         if !was_withdrawn
             && self.request.stage.is_none()
             && let Some(merged) = &self.stages.latest_merged
@@ -101,17 +101,17 @@ impl Withdrawal<'_> {
             incident: self.request.incident.to_string(),
             stage,
             branch,
-            commit: deleted.there.as_ref().or(deleted.here.as_ref()).map(|commit| commit.id.clone()),
-            local: if deleted.here.is_some() { Removal::Removed } else { Removal::Absent },
+            commit: deleted.remote_tip.as_ref().or(deleted.local_tip.as_ref()).map(|commit| commit.id.clone()),
+            local: if deleted.local_tip.is_some() { Removal::Removed } else { Removal::Absent },
             remote: self.remote.as_ref().map(|remote| remote_line(remote, &deleted)),
-            pull_request: pull_request.map(|result| pull_line(&result.pull, result.did)),
+            pull_request: pull_request.map(|result| pull_line(&result.pull, result.action)),
             next: Some(self.suggest_next(open_ids.first(), needs_new_plan)),
             open: open_ids,
         };
 
         let mut failures = deleted.failure.into_iter().chain(forge_failure);
         let failure = failures.next();
-        notes.extend(failures.map(|failure| failure.fact));
+        notes.extend(failures.map(|failure| failure.message));
         Ok(WithdrawOutcome { report, failure, notes })
     }
 
@@ -153,28 +153,30 @@ impl Withdrawal<'_> {
         &self,
         branch: &str,
         stage: Stage,
-        deleted: &Withdrawn,
+        deleted: &BranchDeletion,
         notes: &mut Vec<String>,
-    ) -> anyhow::Result<Option<Kept>> {
+    ) -> anyhow::Result<Option<PullRequestOutcome>> {
         // A remote that is a local path has no pull requests.
         let Some(remote) = self.remote.as_ref().filter(|remote| GitAddress::parse(remote.url()).is_some()) else {
             return Ok(None);
         };
 
         let timeout = self.request.timeout;
-        let forge = match project(remote, self.request.forge).and_then(|project| connect(project, timeout)) {
+        let forge = match detect_project(remote, self.request.forge).and_then(|project| connect(project, timeout)) {
             Ok(forge) => forge,
             // A branch that is not on the remote usually has no pull request either.
-            Err(error) if deleted.there.is_none() && deleted.failure.is_none() => {
-                notes.push(format!("pull requests of `{branch}` were not looked for: {}", error.fact));
+            Err(error) if deleted.remote_tip.is_none() && deleted.failure.is_none() => {
+                notes.push(format!("pull requests of `{branch}` were not looked for: {}", error.message));
                 return Ok(None);
             }
             Err(error) => return Err(error.into()),
         };
 
         let marker = Marker::new(&self.request.incident, stage);
-        let Some(result) = forge.close(branch, remote.bare(&self.base.name), &marker)? else { return Ok(None) };
-        if deleted.there.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
+        let Some(result) = forge.close(branch, remote.short_branch_name(&self.base.name), &marker)? else {
+            return Ok(None);
+        };
+        if deleted.remote_tip.is_some() && self.was_merged_since_fetch(&result.pull.state)? {
             let message = format!("the pull request of `{branch}` was merged in the meantime");
             return Err(refused(message).hint(self.command_for_incident(Subcommand::Status)).into());
         }
@@ -182,18 +184,20 @@ impl Withdrawal<'_> {
         Ok(Some(result))
     }
 
-    fn was_merged_since_fetch(&self, state: &State) -> anyhow::Result<bool> {
+    fn was_merged_since_fetch(&self, state: &PullRequestState) -> anyhow::Result<bool> {
         Ok(match state {
-            State::Merged { commit: Some(commit) } => !self.repository.has_below(&self.base.commit, commit)?,
-            State::Merged { commit: None } => true,
-            State::Open | State::Draft | State::Closed => false,
+            PullRequestState::Merged { commit: Some(commit) } => {
+                !self.repository.has_ancestor_id(&self.base.commit, commit)?
+            }
+            PullRequestState::Merged { commit: None } => true,
+            PullRequestState::Open | PullRequestState::Draft | PullRequestState::Closed => false,
         })
     }
 
     /// Returns the incidents that have an unmerged branch, starting with the id most similar to the requested one.
     fn open_incident_ids(&self) -> Vec<String> {
         let mut ids: Vec<&str> = self.branches.open_incident_ids().into_iter().collect();
-        let most_similar = nearest(self.request.incident.as_str(), ids.iter().copied());
+        let most_similar = closest_name(self.request.incident.as_str(), ids.iter().copied());
         ids.sort_by_key(|id| Some(*id) != most_similar);
         ids.into_iter().map(str::to_owned).collect()
     }
@@ -210,7 +214,7 @@ impl Withdrawal<'_> {
             (None, _) => SuggestedCommand::leeward(Subcommand::Status),
         };
 
-        Hint::from(self.request.repository.apply_to(command)).redacted(redact::text)
+        Hint::from(self.request.repository.apply_to(command)).redacted(redact::url_credentials)
     }
 
     fn command_for_incident(&self, subcommand: Subcommand) -> SuggestedCommand {
@@ -218,8 +222,8 @@ impl Withdrawal<'_> {
     }
 }
 
-fn remote_line(remote: &Remote<'_>, deleted: &Withdrawn) -> RemoteLine {
-    let branch = match (&deleted.there, &deleted.failure) {
+fn remote_line(remote: &Remote<'_>, deleted: &BranchDeletion) -> RemoteLine {
+    let branch = match (&deleted.remote_tip, &deleted.failure) {
         (Some(_), _) => Removal::Removed,
         (None, Some(_)) => Removal::Left,
         (None, None) => Removal::Absent,

@@ -14,7 +14,7 @@ use leeward::kustomize::{BuildError, Cache, Files as _, Options, Patched, Restri
 
 use crate::support::data;
 use crate::support::kustomize_input::{CorpusRoot, DiskTree, load_tree};
-use crate::support::repo::variable;
+use crate::support::repo::env_var;
 
 #[derive(Default)]
 struct CorpusResults {
@@ -41,7 +41,7 @@ impl CorpusResults {
             }
             (Some(expected), Ok(text)) if text == expected => self.identical += 1,
             (Some(expected), Ok(text)) => {
-                if let Some(folder) = variable("LEEWARD_CORPUS_DIFF") {
+                if let Some(folder) = env_var("LEEWARD_CORPUS_DIFF") {
                     let file = format!("{}/{}", folder.display(), name.replace(['/', ' '], "_"));
                     drop(std::fs::create_dir_all(folder));
                     drop(std::fs::write(format!("{file}.want"), expected));

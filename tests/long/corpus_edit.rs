@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use leeward::model::yaml;
-use leeward::render::yaml_edit::{Item, PatchTarget, insert, take_back};
+use leeward::render::yaml_edit::{KustomizationItem, PatchTarget, insert_item, remove_item};
 use serde_json::{Value, json};
 use similar::{ChangeTag, TextDiff};
 
@@ -23,12 +23,12 @@ fn nearly_all_kustomizations_can_be_edited_and_restored() {
         let mut refusals: BTreeMap<String, Vec<&Path>> = BTreeMap::new();
         let mut accepted = 0;
         for (path, bytes) in &files {
-            match insert(bytes, &item) {
+            match insert_item(bytes, &item) {
                 Ok(after) => {
                     assert_correct_edit(path, bytes, &after, &item);
                     accepted += 1;
                 }
-                Err(failure) => refusals.entry(without_line_number(&failure.fact)).or_default().push(path),
+                Err(failure) => refusals.entry(without_line_number(&failure.message)).or_default().push(path),
             }
         }
         println!("{}: {accepted} of {} accepted", item.key(), files.len());
@@ -46,17 +46,17 @@ fn two_entries_can_be_removed_in_either_order() {
     let first = component_entry("recovery/minio-a-1122");
     let second = component_entry("recovery/minio-b-1123");
     for (path, bytes) in &files {
-        let Ok(only_first) = insert(bytes, &first) else { continue };
-        let both = insert(&only_first, &second).unwrap();
-        let only_second = take_back(&both, &first.path).unwrap().unwrap();
-        assert!(only_second == insert(bytes, &second).unwrap(), "{}", path.display());
-        assert!(take_back(&only_second, &second.path).unwrap().as_ref() == Some(bytes), "{}", path.display());
-        assert!(take_back(&both, &second.path).unwrap() == Some(only_first), "{}", path.display());
+        let Ok(only_first) = insert_item(bytes, &first) else { continue };
+        let both = insert_item(&only_first, &second).unwrap();
+        let only_second = remove_item(&both, &first.path).unwrap().unwrap();
+        assert!(only_second == insert_item(bytes, &second).unwrap(), "{}", path.display());
+        assert!(remove_item(&only_second, &second.path).unwrap().as_ref() == Some(bytes), "{}", path.display());
+        assert!(remove_item(&both, &second.path).unwrap() == Some(only_first), "{}", path.display());
     }
 }
 
 /// Asserts that the edit only inserts lines, adds nothing but `item` to the parsed value, and can be undone.
-fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &Item) {
+fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &KustomizationItem) {
     let path = path.display();
     let changes = TextDiff::from_lines(str::from_utf8(before).unwrap(), str::from_utf8(after).unwrap());
     let deleted_lines = changes.iter_all_changes().filter(|change| change.tag() == ChangeTag::Delete).count();
@@ -66,11 +66,11 @@ fn assert_correct_edit(path: &Path, before: &[u8], after: &[u8], item: &Item) {
     assert!(deleted_lines <= usize::from(is_flow_list || !before.ends_with(b"\n")), "{path}: changes a line");
     assert!(after.len() > before.len(), "{path}: adds nothing");
     assert_eq!(parse_first_document(after), with_item(parse_first_document(before), item), "{path}: wrong value");
-    assert!(take_back(after, &item.path).unwrap().as_deref() == Some(before), "{path}: not restored");
+    assert!(remove_item(after, &item.path).unwrap().as_deref() == Some(before), "{path}: not restored");
 }
 
 /// Appends `item` to the matching list of a parsed kustomization.
-fn with_item(mut value: Value, item: &Item) -> Value {
+fn with_item(mut value: Value, item: &KustomizationItem) -> Value {
     let (name, element) = match &item.target {
         None => ("components", json!(item.path)),
         Some(PatchTarget { group, version, kind, name, .. }) => {
@@ -87,7 +87,7 @@ fn with_item(mut value: Value, item: &Item) -> Value {
 }
 
 fn parse_first_document(bytes: &[u8]) -> Value {
-    yaml::documents(str::from_utf8(bytes).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
+    yaml::parse_documents(str::from_utf8(bytes).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
 }
 
 /// Removes a leading `line N: `, so that equal errors can be grouped.
@@ -98,11 +98,11 @@ fn without_line_number(message: &str) -> String {
     }
 }
 
-fn component_entry(path: &str) -> Item {
-    Item { path: path.to_owned(), target: None }
+fn component_entry(path: &str) -> KustomizationItem {
+    KustomizationItem { path: path.to_owned(), target: None }
 }
 
-fn patch_entry() -> Item {
+fn patch_entry() -> KustomizationItem {
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
         version: Some("v1".to_owned()),
@@ -110,7 +110,7 @@ fn patch_entry() -> Item {
         name: "^db-main$".to_owned(),
         namespace: None,
     };
-    Item { path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(), target: Some(target) }
+    KustomizationItem { path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(), target: Some(target) }
 }
 
 /// Returns the path and content of every kustomization in the corpus.

@@ -20,7 +20,7 @@ use crate::support::repo::Run;
 
 /// Returns the number in an environment variable, or `None` if it is not set. Panics on any other text.
 fn env_number(name: &str) -> Option<u64> {
-    let text = support::repo::variable(name)?.into_string().unwrap();
+    let text = support::repo::env_var(name)?.into_string().unwrap();
     Some(text.parse().unwrap_or_else(|_| panic!("{name}={text} is not a number")))
 }
 

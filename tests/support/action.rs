@@ -4,11 +4,10 @@ use std::path::Path;
 use std::process::Command;
 
 /// Configures `bash` to run the only step of an action, with the inputs substituted into the step's `env`.
-// RENAME: action_command
-pub(crate) fn step(action: &str, inputs: &[(&str, &str)], mut bash: Command) -> Command {
+pub(crate) fn action_command(action: &str, inputs: &[(&str, &str)], mut bash: Command) -> Command {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(".github/actions").join(action).join("action.yml");
     let text = std::fs::read_to_string(path).unwrap();
-    let action = leeward::model::yaml::documents(&text).unwrap().remove(0);
+    let action = leeward::model::yaml::parse_documents(&text).unwrap().remove(0);
 
     let declared = action["inputs"].as_object().unwrap();
     assert!(inputs.iter().all(|(name, _)| declared.contains_key(*name)), "undeclared input in {inputs:?}");
@@ -28,8 +27,7 @@ pub(crate) fn step(action: &str, inputs: &[(&str, &str)], mut bash: Command) -> 
 }
 
 /// Returns one value from the content of a `GITHUB_OUTPUT` file, whose entries start with `NAME<<DELIMITER`.
-// RENAME: action_output
-pub(crate) fn output(text: &str, name: &str) -> Option<String> {
+pub(crate) fn action_output(text: &str, name: &str) -> Option<String> {
     let mut lines = text.lines();
     let delimiter = lines.find_map(|line| line.strip_prefix(&format!("{name}<<")))?;
     Some(lines.take_while(|line| *line != delimiter).collect::<Vec<_>>().join("\n"))

@@ -13,15 +13,14 @@ pub(crate) const FAILOVER: [&str; 7] =
     ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
 
 /// Returns [`FAILOVER`] with additional flags.
-// RENAME: failover_with
-pub(crate) fn failover<'a>(flags: &[&'a str]) -> Vec<&'a str> {
+pub(crate) fn failover_with<'a>(flags: &[&'a str]) -> Vec<&'a str> {
     [&FAILOVER[..], flags].concat()
 }
 
 /// Builds `pxc-a/cluster1` from the current branch.
 pub(crate) fn build_cluster(repo: &TestRepo) -> Value {
     let manifests = repo.leeward(&["build", "clusters/prod-a/pxc"]).success().stdout;
-    let objects = leeward::model::yaml::documents(&manifests).unwrap();
+    let objects = leeward::model::yaml::parse_documents(&manifests).unwrap();
     objects.into_iter().find(|object| object["kind"] == "PerconaXtraDBCluster").unwrap()
 }
 

@@ -11,8 +11,7 @@ use crate::support::repo::{NOW, Run, TestRepo};
 
 /// The branch with the incident's first stage.
 pub(crate) const PROTECT_BRANCH: &str = "leeward/minio-a-1122/protect";
-// RENAME: CLUSTER_PATH
-pub(crate) const CLUSTER: &str = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusters/cluster1";
+pub(crate) const CLUSTER_PATH: &str = "/apis/pxc.percona.com/v1/namespaces/pxc-a/perconaxtradbclusters/cluster1";
 pub(crate) const KUSTOMIZATION_PATH: &str =
     "/apis/kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations/pxc-a";
 /// The `GitRepository` that the Flux `Kustomization` reads.
@@ -39,7 +38,8 @@ impl IncidentFixture {
         repo.leeward(&FAILOVER).success();
 
         let base = repo.rev_parse("main");
-        let api = FakeKubeApi::start(vec![live(&repo, "main"), kustomization(&base), source(&base)]);
+        let api =
+            FakeKubeApi::start(vec![applied_cluster(&repo, "main"), flux_kustomization(&base), flux_source(&base)]);
         Self { repo, api }
     }
 
@@ -79,9 +79,9 @@ impl IncidentFixture {
 
     /// Simulates that Flux fetches and applies a revision, and that the operator observes it.
     pub(crate) fn apply(&self, revision: &str) {
-        self.api.put(source(revision));
-        self.api.put(kustomization(revision));
-        self.api.put(live(&self.repo, revision));
+        self.api.put(flux_source(revision));
+        self.api.put(flux_kustomization(revision));
+        self.api.put(applied_cluster(&self.repo, revision));
     }
 
     /// Runs `leeward verify` against the fake API server, whose address becomes `SERVER` in the output.
@@ -91,9 +91,9 @@ impl IncidentFixture {
 
     /// Like [`Self::verify`], with leeward's clock set to `now`.
     pub(crate) fn verify_at(&self, now: &str, flags: &[&str]) -> Run {
-        std::fs::write(self.repo.top().join("kubeconfig"), self.api.kubeconfig()).unwrap();
+        std::fs::write(self.repo.temp_dir().join("kubeconfig"), self.api.kubeconfig()).unwrap();
         let args = [&["verify", "--kubeconfig", "../kubeconfig"], flags].concat();
-        let run = self.repo.leeward_with(&args, &[("LEEWARD_NOW", now)]);
+        let run = self.repo.leeward_with_env(&args, &[("LEEWARD_NOW", now)]);
         let mask_address = |text: &str| text.replace(&format!("127.0.0.1:{}", self.api.port), "SERVER");
         Run { code: run.code, stdout: mask_address(&run.stdout), stderr: mask_address(&run.stderr) }
     }
@@ -110,8 +110,7 @@ impl IncidentFixture {
 }
 
 /// Builds the cluster at a revision, and adds the metadata and status that it would have once it is ready.
-// RENAME: applied_cluster
-pub(crate) fn live(repo: &TestRepo, revision: &str) -> Value {
+pub(crate) fn applied_cluster(repo: &TestRepo, revision: &str) -> Value {
     let built = repo.leeward(&["build", "clusters/prod-a/pxc", "--base", revision]);
     assert_eq!(built.code, 0, "{}", built.stderr);
 
@@ -134,8 +133,7 @@ pub(crate) fn live(repo: &TestRepo, revision: &str) -> Value {
 }
 
 /// Returns the Flux `Kustomization` after it has applied a revision, at 10:14:07.
-// RENAME: flux_kustomization
-pub(crate) fn kustomization(revision: &str) -> Value {
+pub(crate) fn flux_kustomization(revision: &str) -> Value {
     let applied_revision = format!("main@sha1:{revision}");
     let ready = json!({
         "type": "Ready",
@@ -168,8 +166,7 @@ pub(crate) fn kustomization(revision: &str) -> Value {
 }
 
 /// Returns the Flux `GitRepository` after it has fetched a revision.
-// RENAME: flux_source
-pub(crate) fn source(revision: &str) -> Value {
+pub(crate) fn flux_source(revision: &str) -> Value {
     json!({
         "apiVersion": "source.toolkit.fluxcd.io/v1",
         "kind": "GitRepository",
@@ -180,8 +177,7 @@ pub(crate) fn source(revision: &str) -> Value {
 }
 
 /// Returns the Deployment of the binlog collector, which uploads to the storage with these `s3` settings.
-// RENAME: collector_deployment
-pub(crate) fn collector(s3: &Value, available_replicas: u32) -> Value {
+pub(crate) fn collector_deployment(s3: &Value, available_replicas: u32) -> Value {
     let env = json!([
         {"name": "ACCESS_KEY_ID", "valueFrom": {"secretKeyRef": {"name": s3["credentialsSecret"]}}},
         {"name": "ENDPOINT", "value": s3["endpointUrl"]},
@@ -211,8 +207,7 @@ pub(crate) fn collector(s3: &Value, available_replicas: u32) -> Value {
 }
 
 /// Returns a pod of the binlog collector, with the given container state.
-// RENAME: collector_pod
-pub(crate) fn pod(name: &str, restarts: u32, state: &Value) -> Value {
+pub(crate) fn collector_pod(name: &str, restarts: u32, state: &Value) -> Value {
     let last_state = if restarts > 0 { json!({"terminated": {"exitCode": 1, "reason": "Error"}}) } else { json!({}) };
     json!({
         "apiVersion": "v1",
@@ -236,7 +231,6 @@ pub(crate) fn pod(name: &str, restarts: u32, state: &Value) -> Value {
 }
 
 /// Returns the state of a running container.
-// RENAME: running_since
-pub(crate) fn running(since: &str) -> Value {
+pub(crate) fn running_since(since: &str) -> Value {
     json!({"running": {"startedAt": since}})
 }

@@ -6,23 +6,21 @@ impl TestRepo {
     /// Asserts the exit code and all of stderr, in which `@` replaces the temporary directory. Also asserts that stdout
     /// is empty, that `--format json` reports the same error, and that the repository is unchanged.
     #[track_caller]
-    // RENAME: assert_refuses
-    pub(crate) fn refuses(&self, args: &[&str], code: i32, stderr: &str) {
-        self.refuses_through(&[], args, code, stderr);
+    pub(crate) fn assert_refuses(&self, args: &[&str], code: i32, stderr: &str) {
+        self.assert_refuses_through(&[], args, code, stderr);
     }
 
     /// Like `assert_refuses`, but runs leeward through a wrapper command.
     #[track_caller]
-    // RENAME: assert_refuses_through
-    pub(crate) fn refuses_through(&self, wrapper: &[&str], args: &[&str], code: i32, stderr: &str) {
+    pub(crate) fn assert_refuses_through(&self, wrapper: &[&str], args: &[&str], code: i32, stderr: &str) {
         let before = self.snapshot();
 
-        let text = self.run(wrapper, args, &[]);
+        let text = self.leeward_through(wrapper, args, &[]);
         assert_eq!(self.mask_temp_dir(&text.stderr), stderr);
         assert_eq!(text.code, code);
         assert_eq!(text.stdout, "");
 
-        let json = self.run(wrapper, &[args, &["--format", "json"]].concat(), &[]);
+        let json = self.leeward_through(wrapper, &[args, &["--format", "json"]].concat(), &[]);
         assert_same_error(&text, &json);
 
         assert!(self.snapshot() == before, "the refused command changed the repository");
@@ -30,8 +28,8 @@ impl TestRepo {
 
     /// Replaces the path of the temporary directory with `@`.
     fn mask_temp_dir(&self, text: &str) -> String {
-        let canonical = self.top().canonicalize().unwrap();
-        text.replace(canonical.to_str().unwrap(), "@").replace(self.top().to_str().unwrap(), "@")
+        let canonical = self.temp_dir().canonicalize().unwrap();
+        text.replace(canonical.to_str().unwrap(), "@").replace(self.temp_dir().to_str().unwrap(), "@")
     }
 }
 

@@ -41,8 +41,7 @@ pub(crate) struct Run {
 
 impl Run {
     /// Runs a command without input. If it is leeward, also checks the commands that it suggests.
-    // RENAME: from_command
-    pub(crate) fn of(command: &mut Command) -> Self {
+    pub(crate) fn from_command(command: &mut Command) -> Self {
         let run = Self::from_output(command.stdin(Stdio::null()).output().unwrap());
         suggestions::check(command, &run);
         run
@@ -107,7 +106,7 @@ impl TestRepo {
     /// Creates a repository with one commit that holds `overlays/gitops`, the input of the examples and the demo.
     pub(crate) fn gitops() -> Self {
         let repo = Self::empty();
-        copy(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), &repo.path);
+        copy_dir(&Path::new(env!("CARGO_MANIFEST_DIR")).join("overlays/gitops"), &repo.path);
         repo.commit("first");
         repo
     }
@@ -141,14 +140,12 @@ impl TestRepo {
     }
 
     /// Returns the root of the work tree, or the directory of a bare repository.
-    // RENAME: path
-    pub(crate) fn repo(&self) -> PathBuf {
+    pub(crate) fn path(&self) -> PathBuf {
         self.path.clone()
     }
 
     /// Returns the temporary directory that contains the repository.
-    // RENAME: temp_dir
-    pub(crate) fn top(&self) -> &Path {
+    pub(crate) fn temp_dir(&self) -> &Path {
         self.home.path()
     }
 
@@ -227,25 +224,23 @@ impl TestRepo {
 
     /// Runs leeward in the repository.
     pub(crate) fn leeward(&self, args: &[&str]) -> Run {
-        self.leeward_with(args, &[])
+        self.leeward_with_env(args, &[])
     }
 
     /// Runs leeward with the output of `--details`. Uses the variable, so that suggested commands lack the flag.
     pub(crate) fn leeward_details(&self, args: &[&str]) -> Run {
-        self.leeward_with(args, &[("LEEWARD_DETAILS", "1")])
+        self.leeward_with_env(args, &[("LEEWARD_DETAILS", "1")])
     }
 
     /// Runs leeward with additional environment variables.
-    // RENAME: leeward_with_env
-    pub(crate) fn leeward_with(&self, args: &[&str], env: &[(&str, &str)]) -> Run {
-        self.run(&[], args, env)
+    pub(crate) fn leeward_with_env(&self, args: &[&str], env: &[(&str, &str)]) -> Run {
+        self.leeward_through(&[], args, env)
     }
 
     /// Runs leeward through a wrapper command such as `setpriv`, or directly if `wrapper` is empty.
-    // RENAME: leeward_through
-    pub(crate) fn run(&self, wrapper: &[&str], args: &[&str], env: &[(&str, &str)]) -> Run {
+    pub(crate) fn leeward_through(&self, wrapper: &[&str], args: &[&str], env: &[(&str, &str)]) -> Run {
         let argv = [wrapper, &[LEEWARD], args].concat();
-        Run::of(self.command_in_repo(argv[0]).args(&argv[1..]).envs(env.iter().copied()))
+        Run::from_command(self.command_in_repo(argv[0]).args(&argv[1..]).envs(env.iter().copied()))
     }
 
     /// Prepares a leeward command, for tests that pipe input, send signals or skip the check of suggestions.
@@ -290,31 +285,29 @@ impl TestRepo {
 /// Prepares a command that inherits only `PATH` from the environment and has a fixed Git identity.
 pub(crate) fn isolated_command(program: impl AsRef<OsStr>, home: &Path) -> Command {
     let mut command = Command::new(program);
-    command.env_clear().env("PATH", path()).env("HOME", home).env("SSL_CERT_FILE", CA_BUNDLE);
+    command.env_clear().env("PATH", search_path()).env("HOME", home).env("SSL_CERT_FILE", CA_BUNDLE);
     git::pin_environment(&mut command);
     command
 }
 
 /// Returns the `PATH` of the test process.
-// RENAME: search_path
-pub(crate) fn path() -> OsString {
-    variable("PATH").unwrap_or_default()
+pub(crate) fn search_path() -> OsString {
+    env_var("PATH").unwrap_or_default()
 }
 
 /// Returns a `PATH` in which `leeward` is the binary under test.
 pub(crate) fn search_path_with_leeward() -> OsString {
     let mut directories = vec![Path::new(LEEWARD).parent().unwrap().to_owned()];
-    directories.extend(std::env::split_paths(&path()));
+    directories.extend(std::env::split_paths(&search_path()));
     std::env::join_paths(directories).unwrap()
 }
 
 fn is_installed(program: &str) -> bool {
-    std::env::split_paths(&path()).any(|directory| directory.join(program).is_file())
+    std::env::split_paths(&search_path()).any(|directory| directory.join(program).is_file())
 }
 
 /// Builds a kustomization with the installed `kustomize` or `kubectl`, independently of leeward's builder.
-// RENAME: kustomize_build
-pub(crate) fn build(folder: &Path) -> String {
+pub(crate) fn kustomize_build(folder: &Path) -> String {
     let (program, subcommand) =
         if is_installed("kustomize") { ("kustomize", "build") } else { ("kubectl", "kustomize") };
     let output = Command::new(program).arg(subcommand).arg(folder).output();
@@ -323,8 +316,7 @@ pub(crate) fn build(folder: &Path) -> String {
 
 /// Returns an environment variable of the test process.
 #[expect(clippy::disallowed_methods, reason = "tests are configured through the environment")]
-// RENAME: env_var
-pub(crate) fn variable(name: &str) -> Option<OsString> {
+pub(crate) fn env_var(name: &str) -> Option<OsString> {
     std::env::var_os(name)
 }
 
@@ -338,13 +330,12 @@ pub(crate) fn files_below(folder: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
 }
 
 /// Copies a directory recursively.
-// RENAME: copy_dir
-pub(crate) fn copy(from: &Path, to: &Path) {
+pub(crate) fn copy_dir(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
         if entry.file_type().unwrap().is_dir() {
-            copy(&entry.path(), &to.join(entry.file_name()));
+            copy_dir(&entry.path(), &to.join(entry.file_name()));
         } else {
             fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
         }

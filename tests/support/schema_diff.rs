@@ -1,19 +1,23 @@
 //! Compares two OpenAPI schemas node by node, to check the schemas that are embedded in leeward against their source.
 
-use leeward::preview::schema::Node;
+use leeward::preview::schema::SchemaNode;
 
 /// Describes the first difference between two schema trees, or returns `None` if they are equal.
 ///
 /// `path` names the two nodes in that description. `node_count` is increased by the number of nodes compared.
-// RENAME: first_schema_difference
-pub(crate) fn differing(path: &str, left: &Node, right: &Node, node_count: &mut usize) -> Option<String> {
+pub(crate) fn first_schema_difference(
+    path: &str,
+    left: &SchemaNode,
+    right: &SchemaNode,
+    node_count: &mut usize,
+) -> Option<String> {
     *node_count += 1;
-    let attributes = |node: &Node| {
-        let flags = [node.nullable, node.shape.preserves, node.shape.embeds];
-        let merge_rules = (node.list.clone(), node.shape.map, node.client.clone());
-        (node.shape.form, flags, merge_rules, node.default.clone())
+    let attributes = |node: &SchemaNode| {
+        let flags = [node.nullable, node.shape.preserves_unknown_fields, node.shape.is_resource];
+        let merge_rules = (node.server_merge.clone(), node.shape.map, node.client_merge.clone());
+        (node.shape.value_type, flags, merge_rules, node.default.clone())
     };
-    let field_names = |node: &Node| node.fields().map(|(name, _)| name.to_owned()).collect::<Vec<_>>();
+    let field_names = |node: &SchemaNode| node.fields().map(|(name, _)| name.to_owned()).collect::<Vec<_>>();
     if attributes(left) != attributes(right) || field_names(left) != field_names(right) {
         return Some(format!(
             "{path}: {:?} {:?}, {:?} {:?}",
@@ -27,7 +31,7 @@ pub(crate) fn differing(path: &str, left: &Node, right: &Node, node_count: &mut 
     let elements =
         [(format!("{path}[]"), left.item(), right.item()), (format!("{path}{{}}"), left.values(), right.values())];
     fields.chain(elements).find_map(|(path, left, right)| match (left, right) {
-        (Some(left), Some(right)) => differing(&path, left, right, node_count),
+        (Some(left), Some(right)) => first_schema_difference(&path, left, right, node_count),
         (None, None) => None,
         _ => Some(path),
     })

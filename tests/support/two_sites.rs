@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
-use crate::support::repo::{TestRepo, build};
+use crate::support::repo::{TestRepo, kustomize_build};
 
 pub(crate) const SITES: [&str; 2] = ["eu", "us"];
 
@@ -114,7 +114,7 @@ impl TwoSites {
 
     /// Builds a site with the `kustomize` program and returns `spec.backup` of its only cluster.
     pub(crate) fn build_spec(&self, site: &str) -> Value {
-        let mut cluster: Value = serde_yaml::from_str(&build(&self.repo.repo().join(site))).unwrap();
+        let mut cluster: Value = serde_yaml::from_str(&kustomize_build(&self.repo.path().join(site))).unwrap();
         cluster["spec"]["backup"].take()
     }
 

@@ -6,26 +6,23 @@
 use jiff::Timestamp;
 
 use crate::failure::Failure;
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState, ClusterState};
-use crate::model::version::{Quirk, Rules, Version};
+use crate::model::version::{Quirk, Version, VersionRules};
 
 /// There is no estimate for a deletion that is more scheduled runs away than this.
 const MAX_ESTIMATED_RUNS: usize = 10_000;
 
 /// An existing Backup, with the prediction of its deletion.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: RetainedBackup
-pub struct HeldBackup {
+pub struct RetainedBackup {
     pub backup: BackupObject,
-    // RENAME: reason
-    pub kept: Kept,
+    pub reason: RetentionReason,
     /// The number of successful runs of its schedule until retention deletes it. 0 means that it is due now.
     pub runs_left: Option<u64>,
     /// The time of that deletion, if every run succeeds.
-    // RENAME: estimated_deletion
-    pub about: Option<Timestamp>,
+    pub estimated_deletion: Option<Timestamp>,
     /// Whether its data stays in the storage when the object is deleted.
     pub leaves_data: bool,
     /// The Secrets that are needed to restore or delete it. Other clusters in the namespace can use them too.
@@ -34,8 +31,7 @@ pub struct HeldBackup {
 
 /// The reason why a Backup still exists (docs/operator.md 2, 5, 12.21).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME: RetentionReason
-pub enum Kept {
+pub enum RetentionReason {
     /// The retention limit of its schedule will delete it eventually.
     Retention,
     /// It is not done yet, and must not be deleted until it is (docs/operator.md 12.9).
@@ -54,19 +50,18 @@ pub enum Kept {
     LegacyLabels,
 }
 
-impl_as_str! { Kept:
+impl_as_str! { RetentionReason:
     Retention "retention", Unfinished "unfinished", Deleting "deleting", OnDemand "on-demand", Failed "failed",
     ScheduleGone "schedule-gone", NoLimit "no-limit", LegacyLabels "legacy-labels"
 }
 
-impl Kept {
-    // RENAME: needs_manual_deletion
-    pub fn is_for_somebody(self) -> bool {
+impl RetentionReason {
+    pub fn needs_manual_deletion(self) -> bool {
         matches!(self, Self::OnDemand | Self::Failed | Self::ScheduleGone | Self::NoLimit | Self::LegacyLabels)
     }
 }
 
-impl HeldBackup {
+impl RetainedBackup {
     /// Returns whether a restore can use it, provided that its storage is available.
     pub fn is_restorable(&self) -> bool {
         self.backup.state == BackupState::Succeeded && self.backup.meta.deleted.is_none()
@@ -77,17 +72,16 @@ impl HeldBackup {
 ///
 /// # Errors
 /// Refuses a `spec.backup` that the operator rejects too.
-// RENAME: list_retained
-pub fn held(
+pub fn list_retained(
     cluster: &ClusterState,
     backups: &[BackupObject],
     operator: Option<Version>,
     now: Timestamp,
-) -> Result<Vec<HeldBackup>, Failure> {
+) -> Result<Vec<RetainedBackup>, Failure> {
     let spec = cluster.backup()?;
     let cr_version = Version::parse(&cluster.cr_version).ok();
     // With unknown versions, never promise that a backup stays.
-    let rules = operator.or(cr_version).and_then(|_| Rules::new(operator, cr_version).ok());
+    let rules = operator.or(cr_version).and_then(|_| VersionRules::new(operator, cr_version).ok());
     let prunes_legacy = rules.is_none_or(|rules| rules.has(Quirk::PrunesByLegacyLabels));
 
     let belongs_to_cluster =
@@ -100,12 +94,12 @@ pub fn held(
         let (reason, runs_left) = classify(backup, &spec, &cluster_backups, prunes_legacy);
         let schedule = spec.schedules.iter().find(|schedule| Some(&schedule.name) == backup.schedule.as_ref());
         let cron = if cluster.is_paused { None } else { schedule.and_then(|schedule| Cron::parse(&schedule.cron)) };
-        retained.push(HeldBackup {
-            about: runs_left.and_then(|runs| time_after_runs(runs, cron.as_ref(), now)),
+        retained.push(RetainedBackup {
+            estimated_deletion: runs_left.and_then(|runs| time_after_runs(runs, cron.as_ref(), now)),
             leaves_data: backup.data_finalizer(rules.as_ref()).is_none(),
             secrets: required_secrets(backup, &spec),
             backup: backup.clone(),
-            kept: reason,
+            reason,
             runs_left,
         });
     }
@@ -113,7 +107,7 @@ pub fn held(
 }
 
 /// Returns the storage of a Backup with the settings in its status. The cluster's entry may have changed since.
-pub fn recorded_storage(backup: &BackupObject, spec: &Backup) -> Storage {
+pub fn recorded_storage(backup: &BackupObject, spec: &BackupSpec) -> Storage {
     let mut storage = match spec.storages.get(&backup.storage) {
         Some(storage) => storage.clone(),
         None => Storage { name: backup.storage.clone(), value: serde_json::json!({}) },
@@ -133,25 +127,25 @@ pub fn recorded_storage(backup: &BackupObject, spec: &Backup) -> Storage {
 /// `cluster_backups` is sorted oldest first. The operator also counts the Backups that it is deleting, which are the oldest.
 fn classify(
     backup: &BackupObject,
-    spec: &Backup,
+    spec: &BackupSpec,
     cluster_backups: &[&BackupObject],
     prunes_legacy: bool,
-) -> (Kept, Option<u64>) {
+) -> (RetentionReason, Option<u64>) {
     if backup.meta.deleted.is_some() {
-        return (Kept::Deleting, None);
+        return (RetentionReason::Deleting, None);
     }
     if backup.state == BackupState::Failed {
-        return (Kept::Failed, None);
+        return (RetentionReason::Failed, None);
     }
-    if !backup.state.is_over() {
-        return (Kept::Unfinished, None);
+    if !backup.state.is_finished() {
+        return (RetentionReason::Unfinished, None);
     }
-    let Some(name) = &backup.schedule else { return (Kept::OnDemand, None) };
-    let Some(schedule) = spec.schedule(name) else { return (Kept::ScheduleGone, None) };
-    let (Some(count), _) = schedule.keeps() else { return (Kept::NoLimit, None) };
+    let Some(name) = &backup.schedule else { return (RetentionReason::OnDemand, None) };
+    let Some(schedule) = spec.schedule(name) else { return (RetentionReason::ScheduleGone, None) };
+    let (Some(count), _) = schedule.retention() else { return (RetentionReason::NoLimit, None) };
     let is_selected = |backup: &BackupObject| prunes_legacy || !backup.has_legacy_labels;
     if !is_selected(backup) {
-        return (Kept::LegacyLabels, None);
+        return (RetentionReason::LegacyLabels, None);
     }
     let newer = cluster_backups
         .iter()
@@ -161,7 +155,7 @@ fn classify(
         .skip_while(|other| other.meta.name != backup.meta.name)
         .skip(1)
         .count();
-    (Kept::Retention, Some(count.saturating_sub(newer as u64)))
+    (RetentionReason::Retention, Some(count.saturating_sub(newer as u64)))
 }
 
 /// Returns the time at which a schedule will have run `runs` more times.
@@ -173,7 +167,7 @@ fn time_after_runs(runs: u64, cron: Option<&Cron>, now: Timestamp) -> Option<Tim
 }
 
 /// Returns the Secrets in a Backup's status, or those of its storage if it has not started yet.
-fn required_secrets(backup: &BackupObject, spec: &Backup) -> Vec<String> {
+fn required_secrets(backup: &BackupObject, spec: &BackupSpec) -> Vec<String> {
     let storage = spec.storages.get(&backup.storage).map(|storage| &storage.value["s3"]);
     let s3 = if backup.s3.is_null() { storage.unwrap_or(&backup.s3) } else { &backup.s3 };
     let names = [&s3["credentialsSecret"], &s3["caBundle"]["name"]].into_iter().filter_map(|name| name.as_str());
@@ -215,9 +209,10 @@ mod tests {
         })
     }
 
-    fn retained_in(cluster: &Value, backups: &[Value]) -> Vec<HeldBackup> {
-        let backups = BackupObject::read_all(backups, "1.20.0");
-        held(&ClusterState::read(cluster), &backups, None, "2026-11-22T10:00:00Z".parse().unwrap()).unwrap()
+    fn retained_in(cluster: &Value, backups: &[Value]) -> Vec<RetainedBackup> {
+        let backups = BackupObject::from_namespace_list(backups, "1.20.0");
+        list_retained(&ClusterState::from_value(cluster), &backups, None, "2026-11-22T10:00:00Z".parse().unwrap())
+            .unwrap()
     }
 
     #[test]
@@ -226,11 +221,11 @@ mod tests {
         legacy["metadata"]["labels"] = json!({"ancestor": "1a2b3-daily", "cluster": "c1", "type": "cron"});
         legacy["metadata"]["finalizers"] = json!(["delete-s3-backup"]);
         let cases = [
-            ("", Kept::Retention, false),
-            ("1.15.1", Kept::Retention, false),
-            ("1.16.0", Kept::LegacyLabels, false),
-            ("1.17.0", Kept::LegacyLabels, false),
-            ("1.18.0", Kept::LegacyLabels, true),
+            ("", RetentionReason::Retention, false),
+            ("1.15.1", RetentionReason::Retention, false),
+            ("1.16.0", RetentionReason::LegacyLabels, false),
+            ("1.17.0", RetentionReason::LegacyLabels, false),
+            ("1.18.0", RetentionReason::LegacyLabels, true),
         ];
 
         for (version, kept, leaves_data) in cases {
@@ -238,8 +233,8 @@ mod tests {
             cluster["spec"]["crVersion"] = json!(version);
             let retained = retained_in(&cluster, std::slice::from_ref(&legacy)).remove(0);
 
-            assert_eq!((retained.kept, retained.leaves_data), (kept, leaves_data), "{version}");
-            assert_eq!(retained.about.is_some(), kept == Kept::Retention, "{version}");
+            assert_eq!((retained.reason, retained.leaves_data), (kept, leaves_data), "{version}");
+            assert_eq!(retained.estimated_deletion.is_some(), kept == RetentionReason::Retention, "{version}");
         }
     }
 
@@ -252,14 +247,19 @@ mod tests {
         let backups = [backup("d3", 20, Some("daily")), backup("d1", 18, Some("daily")), failed, deleting];
         let retained = retained_in(&cluster(), &backups);
         let actual = retained.iter().map(|entry| {
-            (entry.backup.meta.name.as_str(), entry.kept, entry.runs_left, entry.about.map(|time| time.to_string()))
+            (
+                entry.backup.meta.name.as_str(),
+                entry.reason,
+                entry.runs_left,
+                entry.estimated_deletion.map(|time| time.to_string()),
+            )
         });
         let day = |day: &str| Some(format!("2026-11-{day}T03:00:00Z"));
         let expected = [
-            ("d0", Kept::Deleting, None, None),
-            ("d1", Kept::Retention, Some(1), day("23")),
-            ("d2", Kept::Failed, None, None),
-            ("d3", Kept::Retention, Some(2), day("24")),
+            ("d0", RetentionReason::Deleting, None, None),
+            ("d1", RetentionReason::Retention, Some(1), day("23")),
+            ("d2", RetentionReason::Failed, None, None),
+            ("d3", RetentionReason::Retention, Some(2), day("24")),
         ];
         assert_eq!(actual.collect::<Vec<_>>(), expected);
         assert_eq!(retained.iter().filter(|entry| entry.is_restorable()).count(), 2);
@@ -270,10 +270,13 @@ mod tests {
         let backups = [18, 19, 20].map(|day| backup(&format!("d{day}"), day, Some("daily")));
         let retained = retained_in(&cluster(), &backups);
         assert_eq!(retained.iter().map(|entry| entry.runs_left).collect::<Vec<_>>(), [Some(0), Some(1), Some(2)]);
-        assert_eq!(retained[0].about.map(|time| time.to_string()).as_deref(), Some("2026-11-22T10:00:00Z"));
+        assert_eq!(
+            retained[0].estimated_deletion.map(|time| time.to_string()).as_deref(),
+            Some("2026-11-22T10:00:00Z")
+        );
         let mut paused = cluster();
         paused["spec"]["pause"] = json!(true);
-        assert_eq!(retained_in(&paused, &backups)[1].about, None);
+        assert_eq!(retained_in(&paused, &backups)[1].estimated_deletion, None);
     }
 
     #[test]
@@ -283,10 +286,18 @@ mod tests {
         let backups =
             [backup("mine", 18, None), backup("renamed", 19, Some("weekly")), backup("all", 20, Some("all")), running];
         let retained = retained_in(&cluster(), &backups);
-        let kept: Vec<Kept> = retained.iter().map(|entry| entry.kept).collect();
-        assert_eq!(kept, [Kept::OnDemand, Kept::ScheduleGone, Kept::NoLimit, Kept::Unfinished]);
-        assert!(kept[..3].iter().all(|kept| kept.is_for_somebody()) && !kept[3].is_for_somebody());
-        assert!(retained.iter().all(|entry| entry.runs_left.is_none() && entry.about.is_none()));
+        let kept: Vec<RetentionReason> = retained.iter().map(|entry| entry.reason).collect();
+        assert_eq!(
+            kept,
+            [
+                RetentionReason::OnDemand,
+                RetentionReason::ScheduleGone,
+                RetentionReason::NoLimit,
+                RetentionReason::Unfinished
+            ]
+        );
+        assert!(kept[..3].iter().all(|kept| kept.needs_manual_deletion()) && !kept[3].needs_manual_deletion());
+        assert!(retained.iter().all(|entry| entry.runs_left.is_none() && entry.estimated_deletion.is_none()));
     }
 
     #[test]

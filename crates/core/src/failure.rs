@@ -4,38 +4,35 @@ use crate::suggestion::Hint;
 
 /// The category of a failure, which decides the exit code.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: FailureKind
-pub enum Kind {
+pub enum FailureKind {
     /// The command line is invalid.
     Usage,
     /// The configuration or the repository is invalid, or the plan is unsafe.
     Refused,
     /// An external system failed, such as Git, the API server or the forge.
-    // RENAME: External
-    Outside,
+    External,
 }
 
-impl Kind {
+impl FailureKind {
     /// Returns the exit code, as listed in `docs/command-line.md`.
     pub fn exit_code(self) -> u8 {
         match self {
             Self::Usage => 2,
             Self::Refused => 3,
-            Self::Outside => 4,
+            Self::External => 4,
         }
     }
 }
 
-impl_as_str!(Kind: Usage "usage", Refused "refused", Outside "outside");
+impl_as_str!(FailureKind: Usage "usage", Refused "refused", External "outside");
 
 /// An error with an exit code and an optional hint.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{fact}")]
+#[error("{message}")]
 pub struct Failure {
-    pub kind: Kind,
+    pub kind: FailureKind,
     /// The message, in lower case, with names in backticks and no full stop.
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     pub hint: Option<Hint>,
 }
 
@@ -62,21 +59,20 @@ impl Failure {
 }
 
 pub fn refused(fact: impl Into<String>) -> Failure {
-    Failure { kind: Kind::Refused, fact: fact.into(), hint: None }
+    Failure { kind: FailureKind::Refused, message: fact.into(), hint: None }
 }
 
-// RENAME: external
-pub fn outside(fact: impl Into<String>) -> Failure {
-    Failure { kind: Kind::Outside, fact: fact.into(), hint: None }
+pub fn external(fact: impl Into<String>) -> Failure {
+    Failure { kind: FailureKind::External, message: fact.into(), hint: None }
 }
 
 pub fn usage(fact: impl Into<String>) -> Failure {
-    Failure { kind: Kind::Usage, fact: fact.into(), hint: None }
+    Failure { kind: FailureKind::Usage, message: fact.into(), hint: None }
 }
 
 /// Returns the kind of the outermost [`Failure`] in the chain. Any other error counts as external.
-pub fn kind_of(error: &anyhow::Error) -> Kind {
-    failures(error).next().map_or(Kind::Outside, |failure| failure.kind)
+pub fn kind_of(error: &anyhow::Error) -> FailureKind {
+    failures(error).next().map_or(FailureKind::External, |failure| failure.kind)
 }
 
 /// Returns the hint of the outermost failure in the chain that has one.

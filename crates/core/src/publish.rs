@@ -13,12 +13,11 @@ use serde::Serialize;
 
 use crate::discovery::{Sealing, SecretForm, SecretLookup, SecretSource};
 use crate::model::path::RepoPath;
-use crate::model::shell::operand;
+use crate::model::shell::quoted_operand;
 use crate::suggestion::quoted;
 
 /// The fields of a Secret that the operator reads (docs/operator.md 8).
-// RENAME: KEY_FIELDS
-pub const FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
+pub const KEY_FIELDS: [&str; 3] = ["AWS_ACCESS_KEY_ID", SECRET_KEY, SESSION_TOKEN];
 const SECRET_KEY: &str = "AWS_SECRET_ACCESS_KEY";
 const SESSION_TOKEN: &str = "AWS_SESSION_TOKEN";
 
@@ -29,8 +28,7 @@ const UNKNOWN_CONTEXT: &str = "the cluster's context is not known: set its `cont
 /// The way in which a Secret is managed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-// RENAME: SecretManagement
-pub enum KeptBy {
+pub enum SecretManagement {
     /// It exists only in the cluster.
     Cluster,
     /// Encrypted in Git.
@@ -49,7 +47,7 @@ pub enum KeptBy {
     Unknown,
 }
 
-impl_as_str! { KeptBy:
+impl_as_str! { SecretManagement:
     Cluster "not in Git", Sops "SOPS", SealedSecrets "Sealed Secrets", ExternalSecrets "External Secrets",
     PlainText "plain text in Git", Other "another operator", Generator "secretGenerator", Unknown "source unknown"
 }
@@ -65,7 +63,7 @@ pub struct Delivery {
     pub root: RepoPath,
     /// The kubeconfig context of that cluster, if known.
     pub context: Option<String>,
-    pub kept_by: KeptBy,
+    pub kept_by: SecretManagement,
     /// The file in Git that defines the Secret, or that the commands create.
     pub file: Option<String>,
     /// Shell commands to run in the top folder of the repository.
@@ -76,8 +74,7 @@ pub struct Delivery {
 
 impl Delivery {
     /// Describes the Secret, its source and the note in one line.
-    // RENAME: summary
-    pub fn shown(&self) -> String {
+    pub fn summary(&self) -> String {
         let namespace = self.namespace.as_ref().map(|name| format!("{name}/")).unwrap_or_default();
         let site = match &self.context {
             Some(context) => format!(" in context {context}"),
@@ -108,21 +105,18 @@ pub enum KubeContext<'a> {
 }
 
 /// A Secret that needs the new key.
-// RENAME: DeliveryRequest
-pub struct Request<'a> {
+pub struct DeliveryRequest<'a> {
     pub root: &'a RepoPath,
     pub namespace: Option<&'a str>,
     pub secret: &'a str,
     /// The key file. It has exactly one line `NAME=VALUE` for each field, and no value needs escaping.
-    // RENAME: key_file
-    pub keys: &'a str,
+    pub key_file: &'a str,
     pub has_token: bool,
     pub context: KubeContext<'a>,
     pub kubeconfig: Option<&'a str>,
     pub sealing: &'a Sealing,
     /// The source of another Secret of the cluster: a new Secret is encrypted in the same way.
-    // RENAME: model_source
-    pub like: Option<&'a SecretSource>,
+    pub model_source: Option<&'a SecretSource>,
     /// Returns whether the repository has a file.
     pub exists: &'a dyn Fn(&RepoPath) -> bool,
 }
@@ -144,19 +138,18 @@ impl DeliverySteps {
     }
 }
 
-impl Request<'_> {
+impl DeliveryRequest<'_> {
     /// Returns how the Secret gets the key.
-    // RENAME: plan_delivery
-    pub fn delivery(&self, lookup: &SecretLookup) -> Delivery {
+    pub fn plan_delivery(&self, lookup: &SecretLookup) -> Delivery {
         match lookup {
             SecretLookup::Found(source) => self.update_source(source),
-            SecretLookup::Absent => {
-                self.create_file().unwrap_or_else(|| self.to_delivery(KeptBy::Cluster, None, self.apply_to_cluster()))
-            }
+            SecretLookup::Absent => self
+                .create_file()
+                .unwrap_or_else(|| self.to_delivery(SecretManagement::Cluster, None, self.apply_to_cluster())),
             SecretLookup::Ambiguous(paths) => {
                 let paths: Vec<String> = paths.iter().take(5).map(|path| format!("`{path}`")).collect();
                 let reason = format!("Git does not show where this site's key is stored; look at {}", paths.join(", "));
-                self.to_delivery(KeptBy::Unknown, None, Err(reason))
+                self.to_delivery(SecretManagement::Unknown, None, Err(reason))
             }
         }
     }
@@ -165,7 +158,7 @@ impl Request<'_> {
         let id = &source.object.id;
         let (kept_by, steps) = match &source.form {
             SecretForm::Manifest { written, is_shared, .. } if id.kind == "SealedSecret" => {
-                (KeptBy::SealedSecrets, sealed::update(self, source, written, *is_shared))
+                (SecretManagement::SealedSecrets, sealed::update(self, source, written, *is_shared))
             }
             SecretForm::Manifest { written, is_shared, is_merged } if sops::is_encrypted(written) => {
                 let steps = if *is_shared {
@@ -173,19 +166,23 @@ impl Request<'_> {
                 } else {
                     sops::update_manifest(self, &source.file, written, *is_merged)
                 };
-                (KeptBy::Sops, steps)
+                (SecretManagement::Sops, steps)
             }
-            SecretForm::EnvFile { is_encrypted: true } => (KeptBy::Sops, Ok(sops::update_env_file(self, source))),
+            SecretForm::EnvFile { is_encrypted: true } => {
+                (SecretManagement::Sops, Ok(sops::update_env_file(self, source)))
+            }
             SecretForm::Manifest { .. } | SecretForm::EnvFile { .. } => {
-                (KeptBy::PlainText, Err(PLAIN_TEXT_ADVICE.to_owned()))
+                (SecretManagement::PlainText, Err(PLAIN_TEXT_ADVICE.to_owned()))
             }
             SecretForm::Generator => {
                 let advice = "put the key into the generator's input, encrypted, and keep the name of the Secret";
-                (KeptBy::Generator, Err(advice.to_owned()))
+                (SecretManagement::Generator, Err(advice.to_owned()))
             }
-            SecretForm::External(store) => (KeptBy::ExternalSecrets, external::update(self, &source.object, store)),
+            SecretForm::External(store) => {
+                (SecretManagement::ExternalSecrets, external::update(self, &source.object, store))
+            }
             SecretForm::Other => (
-                KeptBy::Other,
+                SecretManagement::Other,
                 Err(format!("`{}` `{}` says where its keys are kept: write them there", id.kind, id.name)),
             ),
         };
@@ -194,7 +191,7 @@ impl Request<'_> {
 
     /// Returns how to add an encrypted file for the Secret, if the cluster has one for another Secret.
     fn create_file(&self) -> Option<Delivery> {
-        let model = self.like?;
+        let model = self.model_source?;
         let SecretForm::Manifest { written, .. } = &model.form else { return None };
 
         // A folder outside the root may be a base of other sites too.
@@ -202,8 +199,8 @@ impl Request<'_> {
         let file = folder.join(&format!("{}.yaml", self.secret)).ok()?;
 
         let (kept_by, steps) = match written.id.kind.as_str() {
-            "SealedSecret" => (KeptBy::SealedSecrets, sealed::create(self, &file)),
-            _ if sops::is_encrypted(written) => (KeptBy::Sops, sops::create(self, &file, written)),
+            "SealedSecret" => (SecretManagement::SealedSecrets, sealed::create(self, &file)),
+            _ if sops::is_encrypted(written) => (SecretManagement::Sops, sops::create(self, &file, written)),
             _ => return None,
         };
         if (self.exists)(&file) {
@@ -224,7 +221,12 @@ impl Request<'_> {
         Ok(DeliverySteps::single(format!("{manifest} | kubectl{flags} apply --server-side --force-conflicts -f -")))
     }
 
-    fn to_delivery(&self, kept_by: KeptBy, file: Option<&RepoPath>, steps: Result<DeliverySteps, String>) -> Delivery {
+    fn to_delivery(
+        &self,
+        kept_by: SecretManagement,
+        file: Option<&RepoPath>,
+        steps: Result<DeliverySteps, String>,
+    ) -> Delivery {
         let steps = steps.unwrap_or_else(|reason| DeliverySteps { commands: Vec::new(), note: Some(reason) });
         Delivery {
             namespace: self.namespace.map(str::to_owned),
@@ -240,7 +242,7 @@ impl Request<'_> {
 
     /// Returns the fields that the tested key has.
     fn fields(&self) -> &'static [&'static str] {
-        if self.has_token { &FIELDS } else { &FIELDS[..2] }
+        if self.has_token { &KEY_FIELDS } else { &KEY_FIELDS[..2] }
     }
 
     fn require_namespace(&self) -> Result<&str, String> {
@@ -264,25 +266,24 @@ impl Request<'_> {
             "{} && grep -E '^({})=' {} | kubectl{flags} create secret generic {}{namespace} --from-env-file=/dev/stdin --dry-run=client -o yaml",
             self.check_key_file(),
             self.fields().join("|"),
-            quoted(self.keys),
+            quoted(self.key_file),
             quote_name(name)?,
         ))
     }
 
     /// Returns the pipeline that prints one field of the key, without a line break.
     fn print_value(&self, field: &str) -> String {
-        format!("{} && sed -n 's/^{field}=//p' {} | tr -d '\\n'", self.check_key_file(), quoted(self.keys))
+        format!("{} && sed -n 's/^{field}=//p' {} | tr -d '\\n'", self.check_key_file(), quoted(self.key_file))
     }
 
     /// Returns the command that fails if the key file is gone or empty. A pipeline would go on and store an empty key.
     fn check_key_file(&self) -> String {
-        format!("grep -q {SECRET_KEY} {}", quoted(self.keys))
+        format!("grep -q {SECRET_KEY} {}", quoted(self.key_file))
     }
 }
 
 /// Identifies where a source stores the secret key. Secrets with the same identifier always get the same key.
-// RENAME: source_id
-pub fn storage_id(source: &SecretSource) -> String {
+pub fn source_id(source: &SecretSource) -> String {
     match &source.form {
         SecretForm::External(store) => external::store_entry_id(&source.object, store.as_ref().ok()),
         SecretForm::Manifest { written, .. } => format!("{} {}", source.file, written.id),
@@ -293,10 +294,10 @@ pub fn storage_id(source: &SecretSource) -> String {
 
 /// Quotes a name for use as an operand.
 fn quote_name(name: &str) -> Result<String, String> {
-    operand(name).ok_or_else(|| format!("a command would take `{name}` for an option"))
+    quoted_operand(name).ok_or_else(|| format!("a command would take `{name}` for an option"))
 }
 
 /// Quotes a path for use as an operand.
 fn quote_path(path: &RepoPath) -> String {
-    operand(path.as_str()).unwrap_or_else(|| quoted(&format!("./{path}")))
+    quoted_operand(path.as_str()).unwrap_or_else(|| quoted(&format!("./{path}")))
 }

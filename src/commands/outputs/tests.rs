@@ -1,7 +1,7 @@
 //! Tests the formats of the pipeline files, and that values cannot inject variables or commands.
 
 use super::*;
-use crate::failure::{outside, refused};
+use crate::failure::{external, refused};
 
 #[test]
 fn formats_outputs_for_github_and_gitlab() {
@@ -18,8 +18,8 @@ fn a_value_cannot_inject_a_variable() {
     let args =
         PipelineArgs { dotenv: Some(path.clone()), github_output: None, github_step_summary: None, annotations: None };
     let step = StepOutputs { values: vec![("url", "x\nPATH=/evil\r\u{1b}[2J".to_owned())], ..StepOutputs::default() };
-    let output = Answer { code: 1, ..Answer::done(String::new()) };
-    written(&args, &["branch", "url"], Ok((output, step))).unwrap();
+    let output = CommandOutput { exit_code: 1, ..CommandOutput::success(String::new()) };
+    finish_step(&args, &["branch", "url"], Ok((output, step))).unwrap();
     let expected = "PROPOSAL_BRANCH=\nPROPOSAL_URL=x PATH=/evil  [2J\nPROPOSAL_EXIT_MEANING=differences\n";
     assert_eq!(std::fs::read_to_string(path).unwrap(), expected);
 }
@@ -40,10 +40,10 @@ fn annotates_failures_warnings_and_notes_once_each() {
         findings: vec![warn.clone(), warn, Finding::note("pitr-gap", "a gap")],
         ..StepOutputs::default()
     };
-    let output = Answer {
-        failure: Some(outside("`h` is down").hint("curl h")),
+    let output = CommandOutput {
+        failure: Some(external("`h` is down").hint("curl h")),
         notes: vec!["closed by a person".to_owned()],
-        ..Answer::done(String::new())
+        ..CommandOutput::success(String::new())
     };
     let expected = "::error title=leeward::`h` is down%0Ahint: curl h\n\
                 ::warning title=retention-frozen::backups stay\n\

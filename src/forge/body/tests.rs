@@ -8,8 +8,8 @@ fn marker() -> Marker {
     Marker::new(&IncidentId::parse("minio-a-1122").unwrap(), Stage::Protect)
 }
 
-fn spec(title: &str, body: &str) -> Draft {
-    Draft {
+fn spec(title: &str, body: &str) -> PullRequestSpec {
+    PullRequestSpec {
         title: title.to_owned(),
         body: body.to_owned(),
         head: String::new(),
@@ -17,7 +17,7 @@ fn spec(title: &str, body: &str) -> Draft {
         labels: Vec::new(),
         reviewers: Vec::new(),
         is_draft: false,
-        is_moved: false,
+        moved_branch: false,
     }
 }
 
@@ -96,7 +96,7 @@ fn ignores_markers_of_other_stages_and_incidents() {
 
 #[test]
 fn requests_reviews_only_when_the_reviewers_change() {
-    let with_reviewer = Draft { reviewers: vec!["ann".to_owned()], ..spec("title", "body") };
+    let with_reviewer = PullRequestSpec { reviewers: vec!["ann".to_owned()], ..spec("title", "body") };
     let text = new_description(&spec("title", "body"), &marker());
     let update = plan_edit("title", &text, &with_reviewer, &marker());
     assert!(update.reviewers_changed);

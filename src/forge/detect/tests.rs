@@ -3,10 +3,10 @@
 use super::*;
 
 /// Returns the detected project as `KIND WEB_URL API_URL PATH`, or an error as `! MESSAGE`.
-fn detect(url: &str, requested_kind: Option<Kind>, environment: &Environment) -> String {
+fn detect(url: &str, requested_kind: Option<ForgeKind>, environment: &ForgeEnvironment) -> String {
     match Project::detect(url, requested_kind, environment) {
         Ok(project) => format!("{} {} {} {}", project.kind.profile().name, project.web, project.api, project.path),
-        Err(failure) => format!("! {}", failure.fact),
+        Err(failure) => format!("! {}", failure.message),
     }
 }
 
@@ -69,7 +69,7 @@ fn detects_the_project_from_the_remote_url() {
         ("https://github.com/o", "! `o` on `github.com` is not a project of GitHub: it has to be OWNER/NAME"),
         ("https://github.com/o/r/s", "! `o/r/s` on `github.com` is not a project of GitHub: it has to be OWNER/NAME"),
     ] {
-        assert_eq!(detect(url, None, &Environment::default()), expected, "{url}");
+        assert_eq!(detect(url, None, &ForgeEnvironment::default()), expected, "{url}");
     }
 }
 
@@ -95,13 +95,13 @@ fn rejects_local_paths_and_invalid_urls() {
         "https://github.com:x/o/r",
         "ext::sh -c x",
     ] {
-        assert_eq!(detect(url, None, &Environment::default()), message, "{url}");
-        assert_eq!(detect(url, Some(Kind::GitHub), &Environment::default()), message, "{url}");
+        assert_eq!(detect(url, None, &ForgeEnvironment::default()), message, "{url}");
+        assert_eq!(detect(url, Some(ForgeKind::GitHub), &ForgeEnvironment::default()), message, "{url}");
     }
 }
 
-fn environment(variables: &[(&str, &str)]) -> Environment {
-    Environment::of(variables.iter().map(|(name, value)| (*name, (*value).to_owned())))
+fn environment(variables: &[(&str, &str)]) -> ForgeEnvironment {
+    ForgeEnvironment::from_variables(variables.iter().map(|(name, value)| (*name, (*value).to_owned())))
 }
 
 #[test]
@@ -139,14 +139,24 @@ fn ci_variables_identify_self_hosted_forges() {
             "Gitea https://code.acme.example:3000/git https://code.acme.example:3000/git/api/v1 o/r",
         ),
         (ssh, None, &plain_http[..], "! `http://code.acme.example` would receive the token unencrypted"),
-        (ssh, Some(Kind::GitLab), &[][..], "GitLab https://code.acme.example https://code.acme.example/api/v4 o/r"),
-        (ssh, Some(Kind::Gitea), &github[..1], "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r"),
+        (
+            ssh,
+            Some(ForgeKind::GitLab),
+            &[][..],
+            "GitLab https://code.acme.example https://code.acme.example/api/v4 o/r",
+        ),
+        (
+            ssh,
+            Some(ForgeKind::Gitea),
+            &github[..1],
+            "Gitea https://code.acme.example https://code.acme.example/api/v1 o/r",
+        ),
         // Variables for another host are ignored.
         ("git@github.com:o/r.git", None, &github[..], "GitHub https://github.com https://api.github.com o/r"),
         ("git@gitlab.com:o/r.git", None, &gitlab[..], "GitLab https://gitlab.com https://gitlab.com/api/v4 o/r"),
         (
             "http://127.0.0.1:4711/o/r.git",
-            Some(Kind::GitHub),
+            Some(ForgeKind::GitHub),
             &github[..],
             "GitHub http://127.0.0.1:4711 http://127.0.0.1:4711/api/v3 o/r",
         ),
@@ -158,7 +168,7 @@ fn ci_variables_identify_self_hosted_forges() {
 #[test]
 fn builds_the_compare_url_of_each_forge() {
     let compare_url = |url: &str| {
-        let project = Project::detect(url, None, &Environment::default()).unwrap();
+        let project = Project::detect(url, None, &ForgeEnvironment::default()).unwrap();
         project.compare_url("release/1", "leeward/a b/pro#tect")
     };
     assert_eq!(
@@ -184,9 +194,9 @@ proptest::proptest! {
         rest in "[a-z%:@/.\\[\\]0-9-]{0,20}",
     ) {
         let url = format!("{scheme}://{user}:c4nary-c4nary@{rest}");
-        let output = detect(&url, Some(Kind::GitLab), &Environment::default());
+        let output = detect(&url, Some(ForgeKind::GitLab), &ForgeEnvironment::default());
         assert!(!output.contains("c4nary"), "{url}: {output}");
-        let output = detect(&format!("{user}c4nary-c4nary@{rest}"), Some(Kind::GitLab), &Environment::default());
+        let output = detect(&format!("{user}c4nary-c4nary@{rest}"), Some(ForgeKind::GitLab), &ForgeEnvironment::default());
         assert!(!output.contains("c4nary"), "{user} {rest}: {output}");
     }
 }

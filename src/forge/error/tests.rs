@@ -16,7 +16,7 @@ fn parse_error(code: u16, media_type: &str, body: &str) -> (ApiErrorKind, String
     };
     let redactor = Redactor::new(["c4nary-c4nary"]);
     let error = parse_response(&response, "`GET /x` on `h`", &redactor).unwrap_err();
-    (error.kind, error.failure.fact)
+    (error.kind, error.failure.message)
 }
 
 #[test]

@@ -3,12 +3,13 @@
 use super::*;
 
 /// Returns the name of the chosen variable, or an error as `! MESSAGE > HINT`.
-fn chosen_variable(url: &str, requested_kind: Option<Kind>, variables: &[(&str, &str)]) -> String {
-    let environment = Environment::of(variables.iter().map(|(name, value)| (*name, (*value).to_owned())));
+fn chosen_variable(url: &str, requested_kind: Option<ForgeKind>, variables: &[(&str, &str)]) -> String {
+    let environment =
+        ForgeEnvironment::from_variables(variables.iter().map(|(name, value)| (*name, (*value).to_owned())));
     let project = Project::detect(url, requested_kind, &environment).unwrap();
     match Token::choose(&project, &environment) {
         Ok(token) => token.variable,
-        Err(failure) => format!("! {} > {}", failure.fact, failure.hint_text().unwrap_or_default()),
+        Err(failure) => format!("! {} > {}", failure.message, failure.hint_text().unwrap_or_default()),
     }
 }
 
@@ -93,7 +94,8 @@ fn missing_token_error_suggests_the_export_command() {
 
 #[test]
 fn debug_output_hides_tokens() {
-    let environment = Environment::of([("GH_TOKEN", "c4nary-c4nary".to_owned()), ("GH_HOST", "h".to_owned())]);
+    let environment =
+        ForgeEnvironment::from_variables([("GH_TOKEN", "c4nary-c4nary".to_owned()), ("GH_HOST", "h".to_owned())]);
     let project = Project::detect("git@github.com:o/r", None, &environment).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
     assert_eq!(format!("{token:?}"), "Token(GH_TOKEN)");

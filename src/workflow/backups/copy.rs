@@ -4,16 +4,19 @@
 //! Anything that cannot be copied is listed with the reason.
 
 use super::{BackupsRequest, target};
-use crate::backups::{HeldBackup, recorded_storage};
+use crate::backups::{RetainedBackup, recorded_storage};
 use crate::failure::refused;
-use crate::model::backup::{Backup, Storage};
-use crate::model::name::object_name;
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::name::parse_object_name;
 use crate::model::observed::ClusterState;
-use crate::model::target::{SecretKey, prefix};
-use crate::render::copy::{BackupCopy, BinlogCopy, Copies, Destinations, Remote, Source, pitr, restore};
-use crate::s3::{Place, Style, Trust, Unasked};
+use crate::model::target::{SecretKeyRef, parse_prefix};
+use crate::render::copy::{
+    BackupCopy, BinlogCopy, CopyScript, Destinations, RcloneRemote, RestoreSource, render_copy_restore,
+    render_pitr_section,
+};
+use crate::s3::{AddressingStyle, S3Location, TlsTrust, UnsupportedStorage};
 use crate::suggestion::{Hint, placeholder};
-use crate::verify::Destination;
+use crate::verify::BackupDestination;
 use crate::workflow::live_cluster::LiveCluster;
 
 struct CopyPlanner<'a> {
@@ -26,7 +29,7 @@ struct CopyPlanner<'a> {
     instance: String,
     /// The context and the API server, for a comment in each manifest.
     server: String,
-    copies: Copies,
+    copies: CopyScript,
 }
 
 /// Plans the copies of the `retained` backups, and of the binlogs, to the storage or target `target_name`.
@@ -37,10 +40,10 @@ pub(super) fn plan_copies(
     request: &BackupsRequest,
     live: &LiveCluster,
     state: &ClusterState,
-    spec: &Backup,
-    retained: &[HeldBackup],
+    spec: &BackupSpec,
+    retained: &[RetainedBackup],
     target_name: &str,
-) -> anyhow::Result<Copies> {
+) -> anyhow::Result<CopyScript> {
     let namespace = state.meta.namespace.as_str();
     let cluster_name = state.meta.name.as_str();
     let target = target::find(&request.repository, live, spec, target_name)?;
@@ -53,7 +56,7 @@ pub(super) fn plan_copies(
     let folder = format!("{}/copies/{namespace}/{cluster_name}", storage_folder(&target));
     let copies_location = format!("{}/{folder}/", target.endpoint());
     let binlog_location =
-        spec.pitr.storage.as_deref().and_then(|name| spec.storages.get(name)).and_then(Storage::place);
+        spec.pitr.storage.as_deref().and_then(|name| spec.storages.get(name)).and_then(Storage::location);
     if binlog_location.is_some_and(|location| format!("{location}/").starts_with(&copies_location)) {
         return Err(unusable(format!("the binlog collector writes below `{folder}`, where copies go")).into());
     }
@@ -61,7 +64,7 @@ pub(super) fn plan_copies(
     let instance = instance_id(live, state);
     // The script may run in another directory.
     let kubeconfig = request.access.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
-    let copies = Copies {
+    let copies = CopyScript {
         cluster: format!("{namespace}/{cluster_name}"),
         target: target_name.to_owned(),
         namespace: namespace.to_owned(),
@@ -98,7 +101,7 @@ pub(super) fn plan_copies(
 ///
 /// Context names differ between machines, and in-cluster endpoints repeat between sites. The UID does neither.
 fn instance_id(live: &LiveCluster, state: &ClusterState) -> String {
-    object_name("UID", &state.meta.uid)
+    parse_object_name("UID", &state.meta.uid)
         .unwrap_or_else(|_| format!("{:08x}", crc32fast::hash(live.client.describe().as_bytes())))
 }
 
@@ -113,12 +116,12 @@ pub(super) fn join_bucket(bucket: &str, path: &str) -> String {
 
 /// Splits the destination of a Backup into its folder and the name with which its objects start.
 fn split_destination(destination: &str) -> Result<(String, String), String> {
-    let destination = Destination::parse(destination).ok_or("its location is not in a bucket")?;
+    let destination = BackupDestination::parse(destination).ok_or("its location is not in a bucket")?;
     let (path, name) = destination.path.rsplit_once('/').unwrap_or(("", &destination.path));
 
     // Both become rclone patterns, so they must not contain special characters.
-    prefix(path).map_err(|failure| failure.fact)?;
-    prefix(&name.replace(':', "-")).map_err(|failure| failure.fact)?;
+    parse_prefix(path).map_err(|failure| failure.message)?;
+    parse_prefix(&name.replace(':', "-")).map_err(|failure| failure.message)?;
     Ok((join_bucket(&destination.bucket, path), name.to_owned()))
 }
 
@@ -135,7 +138,7 @@ impl CopyPlanner<'_> {
     }
 
     /// Adds a backup to the plan, or records why it cannot be copied.
-    fn add_backup(&mut self, retained: &HeldBackup, spec: &Backup) -> anyhow::Result<()> {
+    fn add_backup(&mut self, retained: &RetainedBackup, spec: &BackupSpec) -> anyhow::Result<()> {
         let backup = &retained.backup;
         let name = &backup.meta.name;
         if !retained.is_restorable() {
@@ -152,7 +155,7 @@ impl CopyPlanner<'_> {
                 remote,
                 from,
                 to: self.destinations(&backup.storage, |source| {
-                    restore((self.namespace, self.cluster_name), name, (source, &object_prefix))
+                    render_copy_restore(self.namespace, self.cluster_name, name, source, &object_prefix)
                 })?,
                 name: object_prefix,
             }),
@@ -162,8 +165,8 @@ impl CopyPlanner<'_> {
     }
 
     /// Adds any binlogs on a storage to the plan, or records why they cannot be copied.
-    fn add_binlogs(&mut self, storage: &Storage, spec: &Backup) -> anyhow::Result<()> {
-        if spec.pitr_on() == Some(&storage.name) {
+    fn add_binlogs(&mut self, storage: &Storage, spec: &BackupSpec) -> anyhow::Result<()> {
+        if spec.active_pitr_storage() == Some(&storage.name) {
             let message = format!("binlogs on `{}`: they are still collected there", storage.name);
             self.copies.left_out.push(message);
             return Ok(());
@@ -171,7 +174,7 @@ impl CopyPlanner<'_> {
         match self.add_remote(storage) {
             Ok(remote) => {
                 let from = storage_folder(storage);
-                let to = self.destinations(&storage.name, |source| pitr(&storage.name, source))?;
+                let to = self.destinations(&storage.name, |source| render_pitr_section(&storage.name, source))?;
                 self.copies.binlogs.push(BinlogCopy { storage: storage.name.clone(), remote, from, to });
             }
             Err(reason) => self.copies.left_out.push(format!("binlogs on `{}`: {reason}", storage.name)),
@@ -181,20 +184,20 @@ impl CopyPlanner<'_> {
 
     /// Returns the name of a storage's rclone remote, which is added if it is new.
     fn add_remote(&mut self, storage: &Storage) -> Result<String, String> {
-        prefix(&storage.name).map_err(|failure| failure.fact)?;
+        parse_prefix(&storage.name).map_err(|failure| failure.message)?;
         let unnamed = rclone_remote("", storage)?;
 
         // The first remote is the target.
         let remotes = &mut self.copies.remotes;
         for existing in &remotes[1..] {
-            let candidate = Remote { name: existing.name.clone(), ..unnamed.clone() };
+            let candidate = RcloneRemote { name: existing.name.clone(), ..unnamed.clone() };
             if candidate == *existing {
                 return Ok(candidate.name);
             }
         }
 
         let name = format!("FROM_{}", remotes.len());
-        remotes.push(Remote { name: name.clone(), ..unnamed });
+        remotes.push(RcloneRemote { name: name.clone(), ..unnamed });
         Ok(name)
     }
 
@@ -202,7 +205,7 @@ impl CopyPlanner<'_> {
     fn destinations(
         &self,
         storage: &str,
-        render: impl Fn(&Source) -> anyhow::Result<String>,
+        render: impl Fn(&RestoreSource) -> anyhow::Result<String>,
     ) -> anyhow::Result<Destinations> {
         let folder = format!("{}/{}/{storage}", self.folder, self.instance);
         let legacy_folder = format!("{}/{storage}", self.folder);
@@ -216,32 +219,34 @@ impl CopyPlanner<'_> {
     }
 
     /// Returns the storage settings with which a restore reads a folder on the target.
-    fn restore_source(&self, folder: &str) -> Source {
+    fn restore_source(&self, folder: &str) -> RestoreSource {
         let mut s3 = self.target.value["s3"].as_object().cloned().unwrap_or_default();
         s3.retain(|field, value| field != "prefix" && !value.is_null() && value != "");
         s3.insert("bucket".to_owned(), folder.into());
-        Source { server: self.server.clone(), verifies_tls: self.target.verifies_tls(), s3 }
+        RestoreSource { server: self.server.clone(), verifies_tls: self.target.verifies_tls(), s3 }
     }
 }
 
 /// Converts a storage into an rclone remote. The error says why that is not possible.
-fn rclone_remote(name: &str, storage: &Storage) -> Result<Remote, String> {
-    let location = Place::of(storage).map_err(|error| match error {
-        Unasked::Kind(kind) => format!("it is on a storage of type `{kind}`"),
-        Unasked::Setting(reason) => reason,
+fn rclone_remote(name: &str, storage: &Storage) -> Result<RcloneRemote, String> {
+    let location = S3Location::from_storage(storage).map_err(|error| match error {
+        UnsupportedStorage::Kind(kind) => format!("it is on a storage of type `{kind}`"),
+        UnsupportedStorage::Setting(reason) => reason,
     })?;
-    let secret = storage.credentials_secret().map(|name| object_name("Secret", name)).transpose();
+    let secret = storage.credentials_secret().map(|name| parse_object_name("Secret", name)).transpose();
     let ca = match &location.trust {
-        Trust::Unread { secret, key } => Some(SecretKey::new(secret, key).map_err(|failure| failure.fact)?),
-        Trust::Machine | Trust::Bundle(_) | Trust::Any => None,
+        TlsTrust::UnreadBundle { secret, key } => {
+            Some(SecretKeyRef::new(secret, key).map_err(|failure| failure.message)?)
+        }
+        TlsTrust::System | TlsTrust::Bundle(_) | TlsTrust::Any => None,
     };
-    Ok(Remote {
+    Ok(RcloneRemote {
         name: name.to_owned(),
-        provider: if location.style == Style::Host { "AWS" } else { "Other" },
+        provider: if location.style == AddressingStyle::Host { "AWS" } else { "Other" },
         endpoint: location.endpoint.url().to_owned(),
         region: location.region,
-        secret: secret.map_err(|failure| failure.fact)?.unwrap_or_default(),
+        secret: secret.map_err(|failure| failure.message)?.unwrap_or_default(),
         ca,
-        trusts_any: location.trust == Trust::Any,
+        trusts_any: location.trust == TlsTrust::Any,
     })
 }

@@ -10,18 +10,18 @@ use std::path::Path;
 
 use jiff::Timestamp;
 
-use crate::backups::{HeldBackup, held, recorded_storage};
-use crate::failure::{Failure, outside, refused};
-use crate::kubernetes::Access;
-use crate::model::backup::Backup;
-use crate::model::live::Trouble;
-use crate::model::name::nearest;
+use crate::backups::{RetainedBackup, list_retained, recorded_storage};
+use crate::failure::{Failure, external, refused};
+use crate::kubernetes::KubeOptions;
+use crate::model::backup::BackupSpec;
+use crate::model::live::RequestError;
+use crate::model::name::closest_name;
 use crate::model::version::Version;
-use crate::report::{BackupsReport, HeldLine, StorageLine};
+use crate::report::{BackupsReport, RetainedBackupLine, StorageLine};
 use crate::suggestion::{ArgumentValue, Hint, Subcommand, SuggestedCommand};
-use crate::verify::Destination;
-use crate::workflow::live_cluster::{LiveCluster, Selector};
-use crate::workflow::stored_objects::{Lister, count};
+use crate::verify::BackupDestination;
+use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
+use crate::workflow::stored_objects::{ObjectLister, count_backup_objects};
 use crate::workflow::{RepositoryOptions, cluster_lookup};
 
 pub(crate) struct BackupsRequest {
@@ -33,7 +33,7 @@ pub(crate) struct BackupsRequest {
     pub(crate) copy_to: Option<String>,
     /// Whether to measure the size of each backup, with the keys in the cluster's Secrets.
     pub(crate) reads_secrets: bool,
-    pub(crate) access: Access,
+    pub(crate) access: KubeOptions,
     pub(crate) repository: RepositoryOptions,
 }
 
@@ -46,7 +46,7 @@ pub(crate) struct BackupsOutcome {
 }
 
 pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<BackupsOutcome> {
-    let selector = Selector {
+    let selector = ClusterSelector {
         repo: &request.repository.path,
         base: request.repository.base.as_deref(),
         names: request.cluster.as_slice(),
@@ -55,11 +55,11 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
     let live = selector.connect()?;
     let LiveCluster { client, namespace, name, .. } = &live;
     let (state, backups) = cluster_lookup::read(client, namespace, name)?
-        .ok_or_else(|| cluster_lookup::absent(client, namespace, name))?;
+        .ok_or_else(|| cluster_lookup::not_found_error(client, namespace, name))?;
     let spec = state.backup()?;
 
     let operator = live.id.as_ref().and_then(|id| live.fleet.config().cluster(id)?.operator_version.as_deref());
-    let mut retained = held(&state, &backups, operator.map(Version::parse).transpose()?, now)?;
+    let mut retained = list_retained(&state, &backups, operator.map(Version::parse).transpose()?, now)?;
     if !request.storages.is_empty() {
         check_storage_names(&request.storages, &spec, &retained)?;
         retained.retain(|entry| request.storages.contains(&entry.backup.storage));
@@ -71,7 +71,7 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
     if let Some(target) = &request.copy_to {
         let copies = copy::plan_copies(request, &live, &state, &spec, &retained, target)?;
         notes.extend(copies.left_out.iter().map(|reason| format!("not copied: {reason}")));
-        script = Some(crate::render::copy::script(&copies)?);
+        script = Some(crate::render::copy::render_copy_script(&copies)?);
     } else if request.reads_secrets {
         sizes = measure_sizes(&live, &retained, &spec, now);
     }
@@ -81,31 +81,31 @@ pub(crate) fn run(request: &BackupsRequest, now: Timestamp) -> anyhow::Result<Ba
         cluster: format!("{namespace}/{name}"),
         live: client.describe(),
         at: now,
-        storages: storages.into_iter().map(|name| StorageLine::of(name, spec.uses(name), &retained)).collect(),
+        storages: storages.into_iter().map(|name| StorageLine::new(name, spec.uses(name), &retained)).collect(),
         backups: retained
             .iter()
-            .map(|entry| HeldLine::of(entry, sizes.bytes.get(&entry.backup.meta.name).copied()))
+            .map(|entry| RetainedBackupLine::new(entry, sizes.bytes.get(&entry.backup.meta.name).copied()))
             .collect(),
         next: suggest_copy(request, &live, &retained, &spec).map(Into::into),
-        trouble: sizes.errors.values().map(|error| error.fact.clone()).collect(),
+        trouble: sizes.errors.values().map(|error| error.message.clone()).collect(),
         script,
     };
     let failure = sizes.errors.into_values().next().map(|error| Failure {
         hint: error.hint,
-        ..outside(format!("failed to list the objects of backups: {}", error.fact))
+        ..external(format!("failed to list the objects of backups: {}", error.message))
     });
     Ok(BackupsOutcome { report, notes, failure })
 }
 
 /// Refuses a storage that neither the cluster nor a Backup names.
-fn check_storage_names(requested: &[String], spec: &Backup, retained: &[HeldBackup]) -> Result<(), Failure> {
+fn check_storage_names(requested: &[String], spec: &BackupSpec, retained: &[RetainedBackup]) -> Result<(), Failure> {
     let mut names: BTreeSet<&str> = spec.storages.keys().map(String::as_str).collect();
     names.extend(retained.iter().map(|entry| entry.backup.storage.as_str()));
     let Some(unknown) = requested.iter().find(|name| !names.contains(name.as_str())) else { return Ok(()) };
 
     let listed = names.iter().copied().collect::<Vec<_>>().join("`, `");
     let message = format!("neither the cluster nor a Backup has storage `{}`, only `{listed}`", unknown.escape_debug());
-    let suggestion = nearest(unknown, names.iter().copied()).or(names.first().copied());
+    let suggestion = closest_name(unknown, names.iter().copied()).or(names.first().copied());
     Err(refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(suggestion, "NAME"))))
 }
 
@@ -114,35 +114,35 @@ struct BackupSizes {
     /// The sizes by the name of the Backup.
     bytes: BTreeMap<String, u64>,
     /// The errors by the name of the storage.
-    errors: BTreeMap<String, Trouble>,
+    errors: BTreeMap<String, RequestError>,
 }
 
 /// Adds up the S3 objects of each backup. A storage is not contacted again after its first error.
-fn measure_sizes(live: &LiveCluster, retained: &[HeldBackup], spec: &Backup, now: Timestamp) -> BackupSizes {
-    let lister = Lister {
-        cluster: &live.client,
+fn measure_sizes(live: &LiveCluster, retained: &[RetainedBackup], spec: &BackupSpec, now: Timestamp) -> BackupSizes {
+    let lister = ObjectLister {
+        client: &live.client,
         namespace: &live.namespace,
         reads_secrets: true,
-        keys: None,
-        environment: None,
-        pem: None,
+        file_keys: None,
+        environment_keys: None,
+        ca_pem: None,
         hint: Hint::switch("--read-secrets"),
         now,
     };
 
     let mut sizes = BackupSizes::default();
-    for HeldBackup { backup, .. } in retained {
+    for RetainedBackup { backup, .. } in retained {
         if sizes.errors.contains_key(&backup.storage) {
             continue;
         }
-        let Some(destination) = Destination::parse(&backup.destination) else { continue };
+        let Some(destination) = BackupDestination::parse(&backup.destination) else { continue };
 
         match lister.list(&recorded_storage(backup, spec), &destination.path) {
             Ok(objects) => {
-                sizes.bytes.insert(backup.meta.name.clone(), count(&objects, &destination.path).bytes);
+                sizes.bytes.insert(backup.meta.name.clone(), count_backup_objects(&objects, &destination.path).bytes);
             }
             Err(mut error) => {
-                error.fact = format!("`{}`: {}", backup.storage, error.fact);
+                error.message = format!("`{}`: {}", backup.storage, error.message);
                 sizes.errors.insert(backup.storage.clone(), error);
             }
         }
@@ -154,8 +154,8 @@ fn measure_sizes(live: &LiveCluster, retained: &[HeldBackup], spec: &Backup, now
 fn suggest_copy(
     request: &BackupsRequest,
     live: &LiveCluster,
-    retained: &[HeldBackup],
-    spec: &Backup,
+    retained: &[RetainedBackup],
+    spec: &BackupSpec,
 ) -> Option<SuggestedCommand> {
     let unused_storages: BTreeSet<&str> = retained
         .iter()
@@ -179,7 +179,7 @@ fn suggest_copy(
         .filter_map(|schedule| spec.storages.get(&schedule.storage))
         .find(|storage| storage.kind() == "s3");
     let access = &request.access;
-    let context = if access.is_named() { access.context.as_deref() } else { live.client.context() };
+    let context = if access.is_explicit() { access.context.as_deref() } else { live.client.context() };
     Some(
         command
             .flag("--copy-to", ArgumentValue::known_or(target.map(|storage| &storage.name), "TARGET"))

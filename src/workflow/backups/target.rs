@@ -3,15 +3,15 @@
 use super::copy::join_bucket;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::config::Config;
-use crate::model::name::nearest;
+use crate::model::name::closest_name;
 use crate::model::target::Target;
-use crate::model::target_entry::WrittenAs;
+use crate::model::target_entry::TargetSyntax;
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
 use crate::workflow::RepositoryOptions;
 use crate::workflow::live_cluster::LiveCluster;
-use crate::workflow::recovery::config_in;
+use crate::workflow::recovery::read_committed_config;
 
 /// Returns the storage that `--copy-to` names.
 ///
@@ -20,7 +20,7 @@ use crate::workflow::recovery::config_in;
 pub(super) fn find(
     options: &RepositoryOptions,
     live: &LiveCluster,
-    spec: &Backup,
+    spec: &BackupSpec,
     target_name: &str,
 ) -> anyhow::Result<Storage> {
     let not_s3 = || {
@@ -31,17 +31,17 @@ pub(super) fn find(
         return if storage.kind() == "s3" { Ok(storage.clone()) } else { Err(not_s3().into()) };
     }
     // Outside a repository, only the cluster's storages are available.
-    let config = if Repository::is_around(&options.path) {
+    let config = if Repository::is_inside_repository(&options.path) {
         let repository = Repository::open(&options.path)?;
         let base = repository.base(options.base.as_deref())?;
-        config_in(&repository.tree(&base.commit)?)?.unwrap_or_default()
+        read_committed_config(&repository.tree(&base.commit)?)?.unwrap_or_default()
     } else {
         Config::default()
     };
     match find_configured_target(&config, live, target_name)? {
         Some(Target::S3(target)) => {
             let path = join_bucket(&target.bucket, &target.prefix);
-            Ok(Storage { name: target_name.to_owned(), value: target.entry(&path) })
+            Ok(Storage { name: target_name.to_owned(), value: target.storage_entry(&path) })
         }
         Some(_) => Err(not_s3().into()),
         None => {
@@ -51,7 +51,7 @@ pub(super) fn find(
                 target_name.escape_debug(),
                 known.join("`, `")
             );
-            let suggestion = nearest(target_name, known.iter().copied()).or(known.first().copied());
+            let suggestion = closest_name(target_name, known.iter().copied()).or(known.first().copied());
             Err(refused(message).hint(Hint::flag("--copy-to", ArgumentValue::known_or(suggestion, "NAME"))).into())
         }
     }
@@ -64,7 +64,7 @@ fn find_configured_target(config: &Config, live: &LiveCluster, target_name: &str
         let overrides = config.cluster(id).and_then(|entry| entry.targets.get(target_name));
         return overrides
             .or(config.targets.get(target_name))
-            .map(|entry| entry.target(target_name, WrittenAs::Fields))
+            .map(|entry| entry.to_target(target_name, TargetSyntax::Fields))
             .transpose();
     }
 
@@ -77,12 +77,16 @@ fn find_configured_target(config: &Config, live: &LiveCluster, target_name: &str
         config.clusters.iter().filter(|(key, entry)| matches_cluster(key) && entry.targets.contains_key(target_name));
     let mut overrides = overrides.map(|(key, entry)| (key, &entry.targets[target_name]));
     let Some((first, entry)) = overrides.next() else {
-        return config.targets.get(target_name).map(|entry| entry.target(target_name, WrittenAs::Fields)).transpose();
+        return config
+            .targets
+            .get(target_name)
+            .map(|entry| entry.to_target(target_name, TargetSyntax::Fields))
+            .transpose();
     };
     if let Some((other, _)) = overrides.find(|(_, other)| *other != entry) {
         let message =
             format!("leeward.yaml has two different targets `{target_name}` for this cluster: `{first}` and `{other}`");
         return Err(refused(message).hint(Hint::flag("--copy-to", placeholder("NAME"))));
     }
-    entry.target(target_name, WrittenAs::Fields).map(Some)
+    entry.to_target(target_name, TargetSyntax::Fields).map(Some)
 }

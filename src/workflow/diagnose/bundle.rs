@@ -11,11 +11,11 @@ use serde::{Deserialize, Serialize};
 
 use super::DiagnosisSubject;
 use super::input::LogInput;
-use crate::diagnose::{Snapshot, Spoken};
+use crate::diagnose::{ClusterSnapshot, ContainerLogId};
 use crate::failure::{Failure, refused};
 use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
-use crate::workflow::files::{check_unused, read};
+use crate::workflow::files::{check_empty_folder, read};
 
 const INDEX_FILE: &str = "evidence.json";
 const OBJECTS_FILE: &str = "objects.json";
@@ -46,7 +46,7 @@ struct BundledLog {
     file: String,
     /// The pod and container that wrote the log.
     #[serde(rename = "spoken", default, skip_serializing_if = "Option::is_none")]
-    origin: Option<Spoken>,
+    origin: Option<ContainerLogId>,
 }
 
 pub(super) struct BundleWriter {
@@ -60,7 +60,8 @@ impl BundleWriter {
     /// Starts a bundle in a folder that is empty or does not exist yet.
     pub(super) fn create(folder: &Path) -> anyhow::Result<Self> {
         let is_new = !folder.exists();
-        check_unused(folder, Hint::flag("--save", placeholder("DIR"))).with_context(|| save_error_context(folder))?;
+        check_empty_folder(folder, Hint::flag("--save", placeholder("DIR")))
+            .with_context(|| save_error_context(folder))?;
         std::fs::create_dir_all(folder.join("logs")).with_context(|| save_error_context(folder))?;
 
         let mut created = if is_new { vec![folder.to_owned()] } else { Vec::new() };
@@ -69,7 +70,7 @@ impl BundleWriter {
     }
 
     /// Adds a log to the index, and returns the file to write it to.
-    pub(super) fn add_log(&mut self, name: &str, origin: Option<&Spoken>) -> anyhow::Result<File> {
+    pub(super) fn add_log(&mut self, name: &str, origin: Option<&ContainerLogId>) -> anyhow::Result<File> {
         let file = format!("logs/{:02}.log", self.logs.len() + 1);
         let path = self.folder.join(&file);
         let created = File::create(&path).with_context(|| save_error_context(&self.folder))?;
@@ -79,7 +80,11 @@ impl BundleWriter {
     }
 
     /// Completes the bundle by writing the Kubernetes objects and the index.
-    pub(super) fn finish(mut self, subject: DiagnosisSubject, snapshot: Option<&Snapshot>) -> anyhow::Result<()> {
+    pub(super) fn finish(
+        mut self,
+        subject: DiagnosisSubject,
+        snapshot: Option<&ClusterSnapshot>,
+    ) -> anyhow::Result<()> {
         let folder = self.folder.clone();
         let mut write = |file: &str, text: String| {
             self.created.push(folder.join(file));
@@ -117,7 +122,10 @@ fn save_error_context(folder: &Path) -> String {
 }
 
 /// Returns the logs and Kubernetes objects of a bundle, and fills the gaps in `subject` from its index.
-pub(super) fn open(folder: &Path, subject: &mut DiagnosisSubject) -> anyhow::Result<(Vec<LogInput>, Option<Snapshot>)> {
+pub(super) fn open(
+    folder: &Path,
+    subject: &mut DiagnosisSubject,
+) -> anyhow::Result<(Vec<LogInput>, Option<ClusterSnapshot>)> {
     let context = || format!("failed to read evidence `{}`", folder.display());
     let index = read_index(folder).with_context(context)?;
     if subject.clusters.is_empty() {

@@ -5,13 +5,13 @@
 use jiff::Timestamp;
 
 use super::DiagnosisSubject;
-use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, PlaceSeen, Remedy};
+use crate::diagnose::{Cause, Confidence, Diagnosis, Observed, ProbeSummary, Remedy};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident};
 use crate::model::observed::BackupState;
 use crate::model::target_entry::TargetType;
-use crate::workflow::declared_clusters::Known;
+use crate::workflow::declared_clusters::DeclaredClusters;
 use crate::workflow::recovery::storages_in_use;
 
 /// The results of the search for a recovery target that go into the report.
@@ -28,14 +28,14 @@ pub(super) fn complete_subject(
     subject: &mut DiagnosisSubject,
     diagnosis: &Diagnosis,
     observed: Option<&Observed>,
-    declared: &Known,
+    declared: &DeclaredClusters,
 ) -> TargetAdvice {
     if subject.clusters.is_empty()
         && let [only] = declared.clusters.as_slice()
     {
-        subject.clusters.push(declared.shown(&only.id));
+        subject.clusters.push(declared.display_name(&only.id));
     }
-    let clusters = declared.meant(&subject.clusters);
+    let clusters = declared.select(&subject.clusters);
     if subject.storage.is_none() {
         subject.storage = find_failing_storage(&clusters, diagnosis);
     }
@@ -96,7 +96,8 @@ fn list_s3_targets<'a>(
     let mut names = Vec::new();
     for (name, entry) in history.declared.targets(cluster) {
         let bucket = entry.bucket.as_deref().and_then(|bucket| bucket.split('/').next());
-        if entry.r#type == TargetType::S3 && check_usable(name, &entry.location().unwrap_or_default(), bucket) {
+        if entry.r#type == TargetType::S3 && check_usable(name, &entry.canonical_endpoint().unwrap_or_default(), bucket)
+        {
             names.push(name);
         }
     }
@@ -115,7 +116,7 @@ fn list_s3_targets<'a>(
 }
 
 /// Lists the volume targets in `leeward.yaml`, or else the cluster's own volume storages.
-fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a Known) -> Vec<&'a str> {
+fn list_volume_targets<'a>(cluster: &'a Cluster, declared: &'a DeclaredClusters) -> Vec<&'a str> {
     let targets = declared.targets(cluster).into_iter();
     let names: Vec<&str> =
         targets.filter(|(_, entry)| entry.r#type == TargetType::Filesystem).map(|(name, _)| name).collect();
@@ -149,7 +150,7 @@ fn choose_target(s3_targets: &[&str], volumes: &[&str], advice: &mut TargetAdvic
 struct OutageHistory<'a> {
     diagnosis: &'a Diagnosis,
     observed: Option<&'a Observed>,
-    declared: &'a Known,
+    declared: &'a DeclaredClusters,
 }
 
 impl OutageHistory<'_> {
@@ -169,7 +170,7 @@ impl OutageHistory<'_> {
             .declared
             .clusters
             .iter()
-            .filter(|cluster| incident.cluster.names(&cluster.id))
+            .filter(|cluster| incident.cluster.matches_id(&cluster.id))
             .flat_map(|cluster| &cluster.backup.storages)
             .filter(|(name, _)| incident.from.storages.contains(name))
             .filter_map(|(_, storage)| storage.bucket())
@@ -183,9 +184,9 @@ impl OutageHistory<'_> {
             storages.any(|storage| storage.endpoint() == endpoint)
         };
         let was_written =
-            |probed: &&PlaceSeen| probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain;
+            |probed: &&ProbeSummary| probed.cause == Cause::Healthy && probed.confidence == Confidence::Certain;
         self.diagnosis
-            .places
+            .probes
             .iter()
             .filter(was_written)
             .filter_map(|probed| probed.storage.as_deref())
@@ -196,13 +197,14 @@ impl OutageHistory<'_> {
     fn has_backup_since(&self, endpoint: &str, opened: &str) -> bool {
         let Some((observed, opened)) = self.observed.zip(opened.parse::<Timestamp>().ok()) else { return false };
         let mut succeeded = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
-        succeeded.any(|backup| backup.meta.created > Some(opened) && observed.place(&backup.storage) == endpoint)
+        succeeded
+            .any(|backup| backup.meta.created > Some(opened) && observed.storage_location(&backup.storage) == endpoint)
     }
 }
 
 fn has_failed_probe(storage: &str, diagnosis: &Diagnosis) -> bool {
     diagnosis
-        .places
+        .probes
         .iter()
         .filter(|probed| probed.storage.as_deref() == Some(storage))
         .any(|probed| probed.has_errors || !matches!(probed.cause, Cause::Healthy | Cause::CannotTell))

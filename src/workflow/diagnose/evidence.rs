@@ -9,16 +9,16 @@ use super::input::LogInput;
 use super::next_command::{URL_PLACEHOLDER, diagnose_log_file};
 use super::probe::{self, StorageSecrets};
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeOptions, ProbeScope, live};
-use crate::diagnose::{Evidence, Log, Observed, Snapshot};
+use crate::diagnose::{ClusterSnapshot, Evidence, Log, Observed};
 use crate::failure::{Failure, refused, usage};
-use crate::model::name::nearest;
+use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
-use crate::workflow::declared_clusters::Git;
+use crate::workflow::declared_clusters::LazyRepository;
 
 pub(super) struct CollectedEvidence {
     pub(super) evidence: Evidence,
     /// The Kubernetes objects, from the live cluster or from a bundle.
-    pub(super) snapshot: Option<Snapshot>,
+    pub(super) snapshot: Option<ClusterSnapshot>,
     /// The bundle that this run saves. It holds the logs, and the caller has to finish it.
     pub(super) bundle: Option<BundleWriter>,
     /// The region with which a new target was probed.
@@ -30,7 +30,7 @@ pub(super) struct CollectedEvidence {
 /// Reads all sources of the request, and adds the names that they reveal to `subject`.
 pub(super) fn collect(
     request: &DiagnoseRequest,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<CollectedEvidence> {
@@ -40,7 +40,7 @@ pub(super) fn collect(
     let (mut inputs, mut snapshot) = open_bundles(request, subject)?;
     inputs.extend(LogInput::from_user_paths(&request.logs)?);
     let mut bundle = request.save_to.as_deref().map(BundleWriter::create).transpose()?;
-    let mut observed = snapshot.as_ref().map(Observed::read);
+    let mut observed = snapshot.as_ref().map(Observed::from_snapshot);
     let mut logs = scan_logs(&inputs, observed.as_ref(), bundle.as_mut())?;
 
     let mut secrets = StorageSecrets::new();
@@ -50,7 +50,7 @@ pub(super) fn collect(
         logs.extend(live.logs);
         secrets = live.secrets;
         identity_note = live.identity_note;
-        observed = Some(Observed::read(&live.snapshot));
+        observed = Some(Observed::from_snapshot(&live.snapshot));
         snapshot = Some(live.snapshot);
     }
     if let Some(observed) = &observed {
@@ -76,7 +76,7 @@ pub(super) fn collect(
     if request.is_stdin_implied && logs.iter().all(|log| log.bytes == 0) {
         return Err(usage("stdin is empty").hint(diagnose_log_file()).into());
     }
-    let evidence = Evidence { logs, observed, storage: subject.storage.clone(), places: Vec::new() };
+    let evidence = Evidence { logs, observed, storage: subject.storage.clone(), endpoints: Vec::new() };
     Ok(CollectedEvidence { evidence, snapshot, bundle, target_region, identity_note })
 }
 
@@ -98,7 +98,7 @@ fn check_request(request: &DiagnoseRequest) -> Result<(), Failure> {
 fn open_bundles(
     request: &DiagnoseRequest,
     subject: &mut DiagnosisSubject,
-) -> anyhow::Result<(Vec<LogInput>, Option<Snapshot>)> {
+) -> anyhow::Result<(Vec<LogInput>, Option<ClusterSnapshot>)> {
     let mut inputs = Vec::new();
     let mut snapshots = Vec::new();
     for folder in &request.bundles {
@@ -131,14 +131,15 @@ fn scan_logs(
 
 /// Refuses a storage that neither the cluster nor one of its Backups names.
 fn check_storage_exists(observed: &Observed, subject: &DiagnosisSubject) -> Result<(), Failure> {
-    let (Some(storage), Some(spec)) = (&subject.storage, &observed.block) else { return Ok(()) };
+    let (Some(storage), Some(spec)) = (&subject.storage, &observed.backup_spec) else { return Ok(()) };
     let has_backups = observed.backups.iter().any(|backup| backup.storage == *storage);
     if has_backups || spec.storages.contains_key(storage) {
         return Ok(());
     }
 
     let names: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
-    let message = format!("`{}` has no storage `{storage}`; it has `{}`", observed.short(), names.join("`, `"));
-    let suggestion = ArgumentValue::known_or(nearest(storage, names), "NAME");
+    let message =
+        format!("`{}` has no storage `{storage}`; it has `{}`", observed.qualified_name(), names.join("`, `"));
+    let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
     Err(refused(message).hint(Hint::flag("--storage", suggestion)))
 }

@@ -8,10 +8,10 @@ use anyhow::Context as _;
 
 use super::log_sink::LogSink;
 use super::next_command::diagnose_output_of;
-use crate::diagnose::{Log, Observed, Spoken, is_probe, probed_log};
+use crate::diagnose::{ContainerLogId, Log, Observed, is_probe, scan_probe};
 use crate::failure::refused;
 use crate::model::probe::ProbeLog;
-use crate::redact::line::masked_line;
+use crate::redact::line::redact_line;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
 const BLOCK_BYTES: usize = 256 << 10;
@@ -27,7 +27,7 @@ pub(super) struct LogInput {
     pub(super) name: String,
     reader: LogReader,
     /// The pod and container that wrote the log, if known.
-    pub(super) origin: Option<Spoken>,
+    pub(super) origin: Option<ContainerLogId>,
     /// Whether the user supplied the log, and may have copied it from a terminal or a web page.
     may_be_pasted: bool,
 }
@@ -54,7 +54,7 @@ impl LogInput {
         Ok(inputs.collect())
     }
 
-    pub(super) fn from_bundle(name: String, path: PathBuf, origin: Option<Spoken>) -> Self {
+    pub(super) fn from_bundle(name: String, path: PathBuf, origin: Option<ContainerLogId>) -> Self {
         Self { name, reader: LogReader::File(path), origin, may_be_pasted: false }
     }
 
@@ -87,7 +87,7 @@ impl LogInput {
                     bytes.extend_from_slice(&block[..block.len().min(MAX_PROBE_BYTES - bytes.len())]);
                     Ok(())
                 })?;
-                Ok(Some(ProbeLog::saved(&String::from_utf8_lossy(&bytes))))
+                Ok(Some(ProbeLog::from_saved_text(&String::from_utf8_lossy(&bytes))))
             }
             _ => Ok(None),
         }
@@ -96,13 +96,13 @@ impl LogInput {
     /// Scans the log for errors. If there is a `file`, saves the log there with its secrets masked.
     pub(super) fn scan(&self, observed: Option<&Observed>, file: Option<File>) -> anyhow::Result<Log> {
         if let Some(probe) = self.probe_log()? {
-            let masked = probe.masked(masked_line);
+            let masked = probe.masked(redact_line);
             if let Some(mut file) = file {
                 file.write_all(masked.text().as_bytes()).context("failed to save a log")?;
             }
-            return Ok(probed_log(&self.name, &masked));
+            return Ok(scan_probe(&self.name, &masked));
         }
-        let context = self.origin.as_ref().zip(observed).map(|(origin, observed)| observed.about(origin));
+        let context = self.origin.as_ref().zip(observed).map(|(origin, observed)| observed.log_context(origin));
         let mut sink = LogSink::new(&self.name, context.unwrap_or_default(), file);
         if self.may_be_pasted {
             sink = sink.with_paste_cleanup();

@@ -3,12 +3,12 @@
 use super::{DiagnoseRequest, DiagnosisSubject};
 use crate::diagnose::{Diagnosis, Evidence, Side, diagnose};
 use crate::model::backup::Storage;
-use crate::workflow::declared_clusters::Git;
+use crate::workflow::declared_clusters::LazyRepository;
 
 /// Diagnoses the evidence. Git is consulted only if log files blame a storage and the live storages are unknown.
 pub(super) fn diagnose_with_git(
     request: &DiagnoseRequest,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     subject: &DiagnosisSubject,
     evidence: &Evidence,
 ) -> Diagnosis {
@@ -17,17 +17,17 @@ pub(super) fn diagnose_with_git(
     let blames_storage = std::iter::once(&diagnosis.leading)
         .chain(&diagnosis.others)
         .any(|suspect| suspect.cause.side() == Side::Storage);
-    let has_live_storages = evidence.observed.as_ref().is_some_and(|observed| observed.block.is_some());
+    let has_live_storages = evidence.observed.as_ref().is_some_and(|observed| observed.backup_spec.is_some());
     // Saved evidence has to give the same result on a machine without the repository.
     let uses_bundle = !request.bundles.is_empty() || request.save_to.is_some();
     if !blames_storage || has_live_storages || uses_bundle || request.logs.is_empty() {
         return diagnosis;
     }
-    let Ok(declared) = git.known() else { return diagnosis };
+    let Ok(declared) = git.declared() else { return diagnosis };
 
-    let clusters = declared.meant(&subject.clusters);
+    let clusters = declared.select(&subject.clusters);
     let endpoints = clusters.iter().flat_map(|cluster| cluster.backup.storages.values()).map(Storage::endpoint);
-    let with_endpoints = diagnose(&Evidence { places: endpoints.collect(), ..evidence.clone() });
+    let with_endpoints = diagnose(&Evidence { endpoints: endpoints.collect(), ..evidence.clone() });
     if !request.subject.clusters.is_empty() || request.has_explicit_repository() {
         return with_endpoints;
     }

@@ -7,7 +7,7 @@ use std::io::Write as _;
 
 use anyhow::Context as _;
 
-use crate::diagnose::{About, Log, Masker, Scanner};
+use crate::diagnose::{Log, LogContext, Masker, Scanner};
 
 pub(super) struct LogSink {
     masker: Masker,
@@ -19,8 +19,8 @@ pub(super) struct LogSink {
 }
 
 impl LogSink {
-    pub(super) fn new(name: &str, context: About, file: Option<File>) -> Self {
-        Self { masker: Masker::new(), scanner: Scanner::about(name, context), file, write_error: None }
+    pub(super) fn new(name: &str, context: LogContext, file: Option<File>) -> Self {
+        Self { masker: Masker::new(), scanner: Scanner::with_context(name, context), file, write_error: None }
     }
 
     /// Removes the artifacts of copying and pasting before the log is saved or scanned.

@@ -20,11 +20,11 @@ use jiff::Timestamp;
 
 use crate::diagnose::clock::{self, ClockFacts};
 use crate::diagnose::{Cause, Diagnosis, Evidence, Observed};
-use crate::failure::{Failure, outside};
+use crate::failure::{Failure, external};
 use crate::model::cluster::Cluster;
 use crate::report::{ClockReport, DiagnosisReport};
 use crate::suggestion::{Subcommand, SuggestedCommand};
-use crate::workflow::declared_clusters::Git;
+use crate::workflow::declared_clusters::LazyRepository;
 use defaults::TargetAdvice;
 use evidence::CollectedEvidence;
 use next_command::FollowUps;
@@ -40,7 +40,7 @@ pub(crate) struct DiagnoseOutcome {
 }
 
 pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<DiagnoseOutcome> {
-    let git = Git::of(&request.repository.path, request.repository.base.as_deref());
+    let git = LazyRepository::new(&request.repository.path, request.repository.base.as_deref());
     let mut subject = request.subject.clone();
     let CollectedEvidence { evidence, snapshot, bundle, target_region, identity_note } =
         evidence::collect(request, &git, &mut subject, now)?;
@@ -68,28 +68,31 @@ pub(crate) fn run(request: &DiagnoseRequest, now: Timestamp) -> anyhow::Result<D
     let cluster_names: Vec<String> =
         subject.clusters.iter().filter(|name| *name != CLUSTER_PLACEHOLDER).cloned().collect();
 
-    let mut report = DiagnosisReport::of(&diagnosis, &evidence, None);
-    report.about(&cluster_names, subject.storage.as_ref());
+    let mut report = DiagnosisReport::new(&diagnosis, &evidence, None);
+    report.set_subject(&cluster_names, subject.storage.as_ref());
     report.next = next_command::choose(&diagnosis, &subject, &follow_ups).map(Into::into);
     report.clock = live_risk_clock(&evidence, &diagnosis);
     if report.clock.is_empty() && request.save_to.is_none() {
         report.clock = declared_risk_clock(request, &git, cluster, &subject, now);
     }
-    report.adapt(advice.remedy, advice.notes);
+    report.adapt_to_targets(advice.remedy, advice.notes);
     if let Some(region) = target_region {
-        report.judge(region);
+        report.set_target_result(region);
     }
     if let Some(message) = advice.already_recovered {
-        report.leave(message, request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Status)));
+        report.mark_already_recovered(
+            message,
+            request.repository.apply_to(SuggestedCommand::leeward(Subcommand::Status)),
+        );
     }
 
     let is_inconclusive = diagnosis.leading.cause == Cause::CannotTell;
-    let failure = is_inconclusive.then(|| Failure { hint: report.next.clone(), ..outside(Cause::CannotTell.claim()) });
+    let failure = is_inconclusive.then(|| Failure { hint: report.next.clone(), ..external(Cause::CannotTell.claim()) });
     Ok(DiagnoseOutcome { report, notes, failure })
 }
 
 fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis) {
-    let Some(site) = &diagnosis.site else { return };
+    let Some(site) = &diagnosis.context else { return };
     if subject.clusters.is_empty() {
         subject.clusters.push(site.cluster.clone());
     }
@@ -101,7 +104,7 @@ fn fill_from_live_cluster(subject: &mut DiagnosisSubject, diagnosis: &Diagnosis)
 /// Completes the subject from Git, if the cause calls for a recovery.
 fn fill_from_git(
     request: &DiagnoseRequest,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     subject: &mut DiagnosisSubject,
     diagnosis: &Diagnosis,
     observed: Option<&Observed>,
@@ -110,7 +113,7 @@ fn fill_from_git(
     if !needs_recovery || !request.bundles.is_empty() {
         return TargetAdvice::default();
     }
-    let Ok(declared) = git.known() else { return TargetAdvice::default() };
+    let Ok(declared) = git.declared() else { return TargetAdvice::default() };
 
     let mut completed = subject.clone();
     let advice = defaults::complete_subject(&mut completed, diagnosis, observed, declared);
@@ -129,38 +132,38 @@ fn fill_from_git(
 /// Returns the cluster in Git, if the subject names exactly one.
 fn find_declared_cluster<'a>(
     request: &DiagnoseRequest,
-    git: &'a Git<'_>,
+    git: &'a LazyRepository<'_>,
     subject: &DiagnosisSubject,
 ) -> Option<&'a Cluster> {
     if subject.clusters.is_empty() || !request.bundles.is_empty() {
         return None;
     }
-    git.known().ok()?.one(&subject.clusters).ok()
+    git.declared().ok()?.select_one(&subject.clusters).ok()
 }
 
 /// Computes the time until backups or binlogs are lost, from the live cluster.
 fn live_risk_clock(evidence: &Evidence, diagnosis: &Diagnosis) -> Vec<ClockReport> {
-    let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.site) else { return Vec::new() };
+    let (Some(observed), Some(site)) = (&evidence.observed, &diagnosis.context) else { return Vec::new() };
     let failed = if site.since.is_some() { site.storages.as_slice() } else { &[] };
-    observed.clock(failed).iter().map(|clock| ClockReport::of(clock, &site.cluster)).collect()
+    observed.risk_clock(failed).iter().map(|clock| ClockReport::new(clock, &site.cluster)).collect()
 }
 
 /// Estimates the time until backups or binlogs are lost, from the settings in Git.
 fn declared_risk_clock(
     request: &DiagnoseRequest,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     cluster: Option<&Cluster>,
     subject: &DiagnosisSubject,
     now: Timestamp,
 ) -> Vec<ClockReport> {
     let Some(cluster) = cluster else { return Vec::new() };
-    let Ok(declared) = git.known() else { return Vec::new() };
+    let Ok(declared) = git.declared() else { return Vec::new() };
 
     let facts = ClockFacts {
-        failed: subject.storage.as_slice(),
+        failed_storages: subject.storage.as_slice(),
         is_paused: cluster.is_paused,
-        is_unread: request.live.is_some(),
-        ..ClockFacts::of_git(now, &cluster.backup, cluster.binlog_expiry)
+        read_failed: request.live.is_some(),
+        ..ClockFacts::from_git(now, &cluster.backup, cluster.binlog_expiry)
     };
-    vec![ClockReport::of(&clock::read(&facts), &declared.shown(&cluster.id))]
+    vec![ClockReport::new(&clock::compute(&facts), &declared.display_name(&cluster.id))]
 }

@@ -2,7 +2,7 @@
 
 use super::subject_checks::CLUSTER_PLACEHOLDER;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
-use crate::diagnose::{Cause, Diagnosis, Mismatch, PlaceSeen, Side};
+use crate::diagnose::{Cause, Diagnosis, Mismatch, ProbeSummary, Side};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Action;
 use crate::suggestion::{ArgumentValue, Arguments, Subcommand, SuggestedCommand, placeholder};
@@ -122,8 +122,8 @@ pub(super) fn choose(
     }
 
     // If a server responds without errors and the result is still open, the probe had no keys to test permissions with.
-    let lacks_keys = |probed: &PlaceSeen| probed.cause == Cause::CannotTell && probed.answers && !probed.has_errors;
-    if leading.may_be_a_proxy() || (follow_ups.is_url_only && diagnosis.places.iter().any(lacks_keys)) {
+    let lacks_keys = |probed: &ProbeSummary| probed.cause == Cause::CannotTell && probed.answers && !probed.has_errors;
+    if leading.may_be_a_proxy() || (follow_ups.is_url_only && diagnosis.probes.iter().any(lacks_keys)) {
         return Some(follow_ups.rerun_with_keys());
     }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::suggestion::Arguments;
 use crate::workflow::RepositoryOptions;
 
@@ -20,7 +20,7 @@ pub(crate) struct DiagnoseRequest {
     /// The folder in which this run saves its evidence.
     pub(crate) save_to: Option<PathBuf>,
     /// The API server to read objects and logs from.
-    pub(crate) live: Option<Access>,
+    pub(crate) live: Option<KubeOptions>,
     /// Whether probes may use the keys and CAs in the cluster's Secrets.
     pub(crate) reads_secrets: bool,
     pub(crate) probe: ProbeOptions,

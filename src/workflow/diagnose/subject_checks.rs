@@ -7,20 +7,24 @@ use std::collections::BTreeSet;
 use super::{DiagnoseRequest, DiagnosisSubject, ProbeScope};
 use crate::diagnose::{Diagnosis, Evidence};
 use crate::model::backup::Storage;
-use crate::workflow::declared_clusters::{Git, Known};
+use crate::workflow::declared_clusters::{DeclaredClusters, LazyRepository};
 
 /// Replaces the name of an unknown cluster in the subject, and so in saved evidence and the suggested command.
 pub(super) const CLUSTER_PLACEHOLDER: &str = "NAMESPACE/NAME";
 
 /// Removes the names that Git does not declare from the subject, and returns notes about them.
-pub(super) fn check_names(request: &DiagnoseRequest, git: &Git<'_>, subject: &mut DiagnosisSubject) -> Vec<String> {
+pub(super) fn check_names(
+    request: &DiagnoseRequest,
+    git: &LazyRepository<'_>,
+    subject: &mut DiagnosisSubject,
+) -> Vec<String> {
     let has_names = !request.subject.clusters.is_empty() || request.subject.storage.is_some();
     let needs_git = has_names || request.has_explicit_repository();
     // Saved evidence may come from another repository.
     if !needs_git || !request.bundles.is_empty() {
         return Vec::new();
     }
-    match git.known() {
+    match git.declared() {
         Ok(declared) if declared.clusters.is_empty() => Vec::new(),
         Ok(declared) => drop_unknown_names(declared, subject),
         Err(error) if request.has_explicit_repository() => {
@@ -32,11 +36,12 @@ pub(super) fn check_names(request: &DiagnoseRequest, git: &Git<'_>, subject: &mu
     }
 }
 
-fn drop_unknown_names(declared: &Known, subject: &mut DiagnosisSubject) -> Vec<String> {
+fn drop_unknown_names(declared: &DeclaredClusters, subject: &mut DiagnosisSubject) -> Vec<String> {
     let mut notes = Vec::new();
-    let cluster_names: Vec<String> = declared.clusters.iter().map(|cluster| declared.shown(&cluster.id)).collect();
+    let cluster_names: Vec<String> =
+        declared.clusters.iter().map(|cluster| declared.display_name(&cluster.id)).collect();
     for name in &mut subject.clusters {
-        if declared.meant(std::slice::from_ref(name)).is_empty() {
+        if declared.select(std::slice::from_ref(name)).is_empty() {
             notes.push(format!(
                 "Git has no cluster `{}`: there are `{}`",
                 name.escape_debug(),
@@ -45,7 +50,7 @@ fn drop_unknown_names(declared: &Known, subject: &mut DiagnosisSubject) -> Vec<S
             CLUSTER_PLACEHOLDER.clone_into(name);
         }
     }
-    let clusters = declared.meant(&subject.clusters);
+    let clusters = declared.select(&subject.clusters);
     let has_storage = |name: &String| clusters.iter().any(|cluster| cluster.backup.storages.contains_key(name));
     if let Some(name) = subject.storage.take_if(|name| !clusters.is_empty() && !has_storage(name)) {
         let mut storage_names: Vec<&str> =
@@ -60,7 +65,7 @@ fn drop_unknown_names(declared: &Known, subject: &mut DiagnosisSubject) -> Vec<S
 /// Removes the storage from the subject if the evidence is about another one, and returns a note about that.
 pub(super) fn drop_mismatched_storage(
     request: &DiagnoseRequest,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     diagnosis: &Diagnosis,
     subject: &mut DiagnosisSubject,
 ) -> Option<String> {
@@ -69,7 +74,7 @@ pub(super) fn drop_mismatched_storage(
     if request.live.is_some() || !request.bundles.is_empty() || request.subject.storage.is_none() {
         return None;
     }
-    let clusters = git.known().ok()?.meant(&subject.clusters);
+    let clusters = git.declared().ok()?.select(&subject.clusters);
     let storages = || clusters.iter().flat_map(|cluster| cluster.backup.storages.values());
     let failed: BTreeSet<&str> =
         storages().filter(|storage| storage.endpoint() == *endpoint).map(|storage| storage.name.as_str()).collect();
@@ -78,7 +83,7 @@ pub(super) fn drop_mismatched_storage(
     let is_cited = |storage: &Storage| {
         let storage_endpoint = storage.endpoint();
         let host = storage_endpoint.split(':').next().unwrap_or_default();
-        storage_endpoint == *endpoint || leading.cites.iter().any(|cite| cite.text.contains(host))
+        storage_endpoint == *endpoint || leading.citations.iter().any(|cite| cite.text.contains(host))
     };
     let is_unrelated = |name: &mut String| !storages().filter(|storage| storage.name == *name).any(is_cited);
     let name = subject.storage.take_if(|name| !failed.is_empty() && is_unrelated(name))?;
@@ -89,7 +94,7 @@ pub(super) fn drop_mismatched_storage(
 /// Returns a note on which storages were probed, if the live cluster object could not be read.
 pub(super) fn describe_probe_fallback(
     request: &DiagnoseRequest,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     evidence: &Evidence,
     subject: &DiagnosisSubject,
 ) -> Option<String> {
@@ -97,7 +102,7 @@ pub(super) fn describe_probe_fallback(
     if !is_unread || matches!(request.probe.scope, ProbeScope::Off | ProbeScope::Url(_)) {
         return None;
     }
-    match git.known().and_then(|declared| Ok(declared.one(&subject.clusters)?)) {
+    match git.declared().and_then(|declared| Ok(declared.select_one(&subject.clusters)?)) {
         Ok(_) => Some("leeward probed the storages as Git has them, because the cluster could not be read".to_owned()),
         Err(error) if request.probe.scope == ProbeScope::Storages => Some(format!(
             "leeward probed no storage: the cluster could not be read, and neither could Git: {}",

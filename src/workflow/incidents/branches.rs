@@ -14,7 +14,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
-use crate::workflow::recovery::placed;
+use crate::workflow::recovery::is_overlay_folder;
 
 /// Returns the name of the branch that proposes a stage of an incident.
 pub(crate) fn branch_name(incident_id: &str, stage: Stage) -> String {
@@ -28,31 +28,27 @@ pub(crate) fn incident_id_of(branch: &str) -> Option<&str> {
 
 /// The contents of leeward's local and remote-tracking branches.
 #[derive(Debug, Default)]
-// RENAME: IncidentBranches
-pub(crate) struct Branches {
+pub(crate) struct IncidentBranches {
     /// The incidents on unmerged branches, each after the name of its branch.
     pub open: Vec<(String, Incident)>,
     /// The newest commit of each unmerged branch.
-    // RENAME: open_tips
-    pub tips: BTreeMap<String, Commit>,
+    pub open_tips: BTreeMap<String, Commit>,
     /// The newest commit of each merged or squashed branch.
-    // RENAME: merged_tips
-    pub merged: BTreeMap<String, Commit>,
+    pub merged_tips: BTreeMap<String, Commit>,
     /// The incident ids of all branches. A new incident must not reuse one, because it would get the schedule names of
     /// existing backups (docs/operator.md, section 5).
-    // RENAME: used_ids
-    pub taken: BTreeSet<String>,
+    pub used_ids: BTreeSet<String>,
     /// A warning for each unreadable branch.
     pub findings: Vec<Finding>,
 }
 
-impl Branches {
+impl IncidentBranches {
     pub(crate) fn open_incident_ids(&self) -> BTreeSet<&str> {
-        valid_incident_ids(&self.tips)
+        valid_incident_ids(&self.open_tips)
     }
 
     pub(super) fn merged_incident_ids(&self) -> BTreeSet<&str> {
-        valid_incident_ids(&self.merged)
+        valid_incident_ids(&self.merged_tips)
     }
 }
 
@@ -68,20 +64,20 @@ pub(crate) fn read_branches(
     repository: &Repository,
     base: &Base,
     required_id: Option<&str>,
-) -> anyhow::Result<Branches> {
-    let mut branches = Branches::default();
+) -> anyhow::Result<IncidentBranches> {
+    let mut branches = IncidentBranches::default();
 
     for (name, tip) in repository.leeward_branches()? {
         let Some(id) = incident_id_of(&name) else { continue };
-        branches.taken.insert(id.to_owned());
+        branches.used_ids.insert(id.to_owned());
 
         match read_branch(repository, base, id, &tip) {
             Ok(BranchContent::Merged) => {
-                branches.merged.insert(name, tip);
+                branches.merged_tips.insert(name, tip);
             }
             Ok(BranchContent::Open(incidents)) => {
                 branches.open.extend(incidents.into_iter().map(|incident| (name.clone(), incident)));
-                branches.tips.insert(name, tip);
+                branches.open_tips.insert(name, tip);
             }
             Err(error) if required_id == Some(id) => {
                 return Err(error.context(format!("failed to read branch `{name}`")));
@@ -117,7 +113,7 @@ fn read_branch(repository: &Repository, base: &Base, id: &str, tip: &Commit) -> 
         let bytes = tree.read(&path)?;
         let text = std::str::from_utf8(&bytes).with_context(|| format!("failed to read `{path}`"))?;
         let incident = Incident::parse(text).with_context(|| format!("failed to read `{path}`"))?;
-        if placed(&RepoPath::parse(&path)?.parent(), &incident) {
+        if is_overlay_folder(&RepoPath::parse(&path)?.parent(), &incident) {
             incidents.push(incident);
         }
     }

@@ -7,7 +7,7 @@ use crate::kustomize::files::{Entry, Files as _};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::path::RepoPath;
 use crate::suggestion::SuggestedCommand;
-use crate::workflow::recovery::placed;
+use crate::workflow::recovery::is_overlay_folder;
 
 pub(super) const INCIDENT_FILE: &str = "incident.yaml";
 
@@ -18,10 +18,10 @@ pub(super) fn is_in_overlay_of(path: &str, incident_id: &str) -> bool {
 /// Returns the incidents of a tree. Skips unreadable files, and files outside the folders that leeward writes to.
 pub(super) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundIncident>> {
     let mut incidents = Vec::new();
-    for file in discovery::incidents(tree, &tree.walk()?)? {
+    for file in discovery::find_incident_files(tree, &tree.walk()?)? {
         let folder = file.path.parent();
-        if let Ok(incident) = file.read()
-            && placed(&folder, &incident)
+        if let Ok(incident) = file.parse()
+            && is_overlay_folder(&folder, &incident)
         {
             incidents.push(FoundIncident { folder, incident });
         }
@@ -32,12 +32,12 @@ pub(super) fn read_valid_incidents(tree: &Tree<'_>) -> anyhow::Result<Vec<FoundI
 
 /// Fails if an incident file is unreadable. With an `incident_id`, only the files of that incident count.
 pub(super) fn ensure_readable(tree: &Tree<'_>, incident_id: Option<&str>) -> anyhow::Result<()> {
-    for file in discovery::incidents(tree, &tree.walk()?)? {
+    for file in discovery::find_incident_files(tree, &tree.walk()?)? {
         let path = file.path.as_str();
         if incident_id.is_none_or(|id| is_in_overlay_of(path, id))
-            && let Err(error) = file.read()
+            && let Err(error) = file.parse()
         {
-            let message = format!("`{}` cannot be read: {}", file.path, error.fact);
+            let message = format!("`{}` cannot be read: {}", file.path, error.message);
             return Err(refused(message).hint(file_history_command(path)).into());
         }
     }
@@ -57,17 +57,17 @@ pub(super) fn read_stage(tree: &Tree<'_>, path: &str) -> anyhow::Result<Option<S
 }
 
 pub(super) fn parse_stage(incident_file: &[u8]) -> Option<Stage> {
-    Incident::of_bytes(incident_file).map(|incident| incident.stage)
+    Incident::from_bytes(incident_file).map(|incident| incident.stage)
 }
 
 /// Returns the path of the root's kustomization if it leaves out the overlay, or of the root if it has none.
 pub(super) fn find_missing_include(tree: &Tree<'_>, overlay: &FoundIncident) -> anyhow::Result<Option<String>> {
     let root = RepoPath::parse(&overlay.incident.cluster.root)?;
-    let Some(path) = kustomization::in_folder(tree, &root)? else { return Ok(Some(root.to_string())) };
+    let Some(path) = kustomization::find_in_folder(tree, &root)? else { return Ok(Some(root.to_string())) };
     let Some(resolved) = discovery::resolve(tree, &path)? else { return Ok(Some(path.to_string())) };
     let parsed = kustomization::Kustomization::parse(&path, &tree.read(resolved.real.as_str())?)?;
 
-    let overlay_paths = overlay.items();
+    let overlay_paths = overlay.activation_entries();
     let refers_to_overlay = |entry: &str| {
         let entry = entry.trim_start_matches("./").trim_end_matches('/');
         overlay_paths.iter().any(|path| entry == path)

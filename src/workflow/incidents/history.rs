@@ -1,7 +1,7 @@
 //! Searches the history of the base branch for the commits that merged, edited or reverted an incident's overlay.
 
 use super::files::{INCIDENT_FILE, parse_stage};
-use crate::git::{Base, Commit, Landing, Repository};
+use crate::git::{Base, ChangeStatus, Commit, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
@@ -23,7 +23,7 @@ pub(super) struct StageRevert {
 
 impl OverlayHistory<'_> {
     /// Finds out when the incident reached `stage` or a later stage.
-    pub(super) fn trace_stage(&self, stage: Stage) -> anyhow::Result<Landing> {
+    pub(super) fn trace_stage(&self, stage: Stage) -> anyhow::Result<ChangeStatus> {
         self.trace_incident_file(&|bytes| parse_stage(bytes).is_some_and(|found| found.has_reached(stage)))
     }
 
@@ -35,8 +35,8 @@ impl OverlayHistory<'_> {
     /// Returns the commit that removed the incident from the base.
     pub(super) fn find_removal(&self) -> anyhow::Result<Option<Commit>> {
         Ok(match self.trace_incident_file(&|_| true)? {
-            Landing::TakenOut(commit) => Some(commit),
-            Landing::Stands { .. } | Landing::Never => None,
+            ChangeStatus::Reverted(commit) => Some(commit),
+            ChangeStatus::Merged { .. } | ChangeStatus::NeverMerged => None,
         })
     }
 
@@ -79,7 +79,7 @@ impl OverlayHistory<'_> {
     /// Returns whether a commit comes from leeward. A squash merge can drop leeward's trailer, so a commit that changes
     /// all overlay files together counts too.
     fn is_generated_commit(&self, commit: &Commit) -> anyhow::Result<bool> {
-        if self.repository.is_leewards(commit, &self.incident.id)? {
+        if self.repository.is_incident_commit(commit, &self.incident.id)? {
             return Ok(true);
         }
 
@@ -95,7 +95,7 @@ impl OverlayHistory<'_> {
     /// Returns whether a file has the content that leeward last wrote, as it does after a manual edit was reverted.
     fn has_generated_content(&self, file: &RepoPath, content: &[u8]) -> anyhow::Result<bool> {
         let stage_merge = merging_commit(self.trace_stage(self.incident.stage)?);
-        let newest_with_trailer = self.repository.newest_ours(&self.base.commit, &self.incident.id)?;
+        let newest_with_trailer = self.repository.latest_incident_commit(&self.base.commit, &self.incident.id)?;
 
         for commit in newest_with_trailer.into_iter().chain(stage_merge) {
             let earlier = self.repository.tree(&commit)?.read(file.as_str());
@@ -111,21 +111,21 @@ impl OverlayHistory<'_> {
         Ok([self.folder.join("backup-patch.yaml")?, self.folder.join(INCIDENT_FILE)?])
     }
 
-    fn trace_incident_file(&self, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<Landing> {
+    fn trace_incident_file(&self, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<ChangeStatus> {
         self.trace_file(&self.folder.join(INCIDENT_FILE)?, condition)
     }
 
     /// Finds the commit since which the content of a file meets `condition`, or no longer does.
-    fn trace_file(&self, file: &RepoPath, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<Landing> {
-        self.repository.landing(&self.base.commit, file.as_str(), &self.incident.id, condition)
+    fn trace_file(&self, file: &RepoPath, condition: &dyn Fn(&[u8]) -> bool) -> anyhow::Result<ChangeStatus> {
+        self.repository.change_status(&self.base.commit, file.as_str(), &self.incident.id, condition)
     }
 }
 
 /// Returns the merge commit of a change, or its own commit if it reached the base without one.
-fn merging_commit(trace: Landing) -> Option<Commit> {
+fn merging_commit(trace: ChangeStatus) -> Option<Commit> {
     match trace {
-        Landing::Stands { commit, merge } => merge.or(commit),
-        Landing::TakenOut(_) | Landing::Never => None,
+        ChangeStatus::Merged { commit, merge } => merge.or(commit),
+        ChangeStatus::Reverted(_) | ChangeStatus::NeverMerged => None,
     }
 }
 

@@ -11,7 +11,7 @@ use crate::git::{Base, Repository};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
-use crate::report::Standing;
+use crate::report::IncidentGitState;
 
 /// Incidents by the `group_key` of their cluster.
 pub(crate) type IncidentsByCluster = BTreeMap<ClusterId, Vec<Incident>>;
@@ -84,7 +84,7 @@ fn group_merged_by_cluster(records: &[IncidentRecord]) -> IncidentsByCluster {
 fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) {
     for record in records.iter_mut().filter(|record| record.is_active()) {
         let Some(incident) = &record.incident else { continue };
-        let successors = merged[&incident.cluster.group_key()].iter().filter(|other| other.moved_on_from(incident));
+        let successors = merged[&incident.cluster.group_key()].iter().filter(|other| other.supersedes(incident));
         let Some(latest) = successors.max_by_key(|successor| &successor.opened_at) else { continue };
 
         let change = match latest.action {
@@ -92,7 +92,7 @@ fn mark_superseded(records: &mut [IncidentRecord], merged: &IncidentsByCluster) 
             Action::Failover | Action::Buffer | Action::Move => format!("moved the backups to `{}`", latest.to.target),
         };
         record.append_to_message(&format!("incident {} {change}", latest.id));
-        record.state = Standing::Superseded;
+        record.state = IncidentGitState::Superseded;
         record.superseded_by = Some(latest.id.clone());
     }
 }

@@ -17,7 +17,7 @@ mod record;
 mod search;
 mod stages;
 
-pub(crate) use branches::{Branches, read_branches};
+pub(crate) use branches::{IncidentBranches, read_branches};
 pub(crate) use branches::{branch_name, incident_id_of};
 pub(crate) use files::file_history_command;
 pub(crate) use list::{IncidentList, IncidentsByCluster, list_incidents};

@@ -5,23 +5,23 @@ use std::collections::BTreeMap;
 
 use super::files::{INCIDENT_FILE, ensure_readable, find_missing_include, read_stage, read_valid_incidents};
 use super::history::OverlayHistory;
-use super::{Branches, ProposalQuery, branch_name, read_branches};
+use super::{IncidentBranches, ProposalQuery, branch_name, read_branches};
 use crate::failure::{Failure, refused, usage};
-use crate::git::{Base, Commit, Landing, Repository, Tree};
+use crate::git::{Base, ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::plan::repair_command;
 use crate::suggestion::{Subcommand, SuggestedCommand};
-use crate::verify::{Carries, Merged, MergedState};
-use crate::workflow::recovery::{Bounds, bounds, config_in};
+use crate::verify::{ContainsChange, MergedState, ProposalMerge};
+use crate::workflow::recovery::{BackupBounds, find_backup_bounds, read_committed_config};
 
 pub(crate) struct Proposal {
     pub(crate) base: Base,
     /// The overlay as it is in the base, or on its branch if `stage` is not merged.
     pub(crate) overlay: FoundIncident,
     pub(crate) stage: Stage,
-    pub(crate) merge: Merged,
+    pub(crate) merge: ProposalMerge,
     /// The storages that this stage sends backups to.
     pub(crate) target_storages: Vec<String>,
     /// The storages that backups were moved away from, each with the id of the incident that moved them.
@@ -29,7 +29,7 @@ pub(crate) struct Proposal {
     /// The first incident in a chain of failovers. Its failback returns the backups to the original storage.
     pub(crate) first_incident_id: String,
     /// Tells backups of this version of the change from older ones.
-    pub(crate) bounds: Bounds,
+    pub(crate) bounds: BackupBounds,
 }
 
 impl Proposal {
@@ -68,9 +68,9 @@ impl Proposal {
         moves.retain(|other| other.has_moved());
 
         Ok(Self {
-            merge: Merged { base: base.name.clone(), branch: branch_name(&id, stage), state },
-            bounds: bounds(repository, &base.commit, (&overlay.folder, &overlay.incident))?,
-            target_storages: overlay.incident.homes(),
+            merge: ProposalMerge { base: base.name.clone(), branch: branch_name(&id, stage), state },
+            bounds: find_backup_bounds(repository, &base.commit, &overlay.folder, &overlay.incident)?,
+            target_storages: overlay.incident.destination_storages(),
             original_storages: find_original_storages(&moves, &overlay.incident),
             first_incident_id: first_in_chain(&moves, &overlay.incident).id.clone(),
             base,
@@ -84,19 +84,19 @@ impl Proposal {
     }
 
     /// Checks whether a commit that Flux or Argo CD reports contains this proposal.
-    pub(crate) fn check_commit(&self, repository: &Repository, commit_id: &str) -> anyhow::Result<Carries> {
-        let Some(commit) = repository.commit_by_id(commit_id) else { return Ok(Carries::Unknown) };
+    pub(crate) fn check_commit(&self, repository: &Repository, commit_id: &str) -> anyhow::Result<ContainsChange> {
+        let Some(commit) = repository.commit_by_id(commit_id) else { return Ok(ContainsChange::Unknown) };
         let tree = repository.tree(&commit)?;
 
         let file = self.overlay.folder.join(INCIDENT_FILE)?;
         let has_stage = read_stage(&tree, file.as_str())?.is_some_and(|stage| stage.has_reached(self.stage));
         if has_stage && find_missing_include(&tree, &self.overlay)?.is_none() {
-            return Ok(Carries::Yes);
+            return Ok(ContainsChange::Yes);
         }
 
         match read_hydrator_source(&tree)? {
             Some(source_commit) => self.check_commit(repository, &source_commit),
-            None => Ok(Carries::No),
+            None => Ok(ContainsChange::No),
         }
     }
 }
@@ -105,7 +105,7 @@ impl Proposal {
 struct ProposalSearch<'a> {
     repository: &'a Repository,
     base: &'a Base,
-    branches: &'a Branches,
+    branches: &'a IncidentBranches,
     query: &'a ProposalQuery,
     id: &'a str,
 }
@@ -131,8 +131,9 @@ impl ProposalSearch<'_> {
 
         let overlays = merged.iter().copied().chain(proposed.iter().flat_map(|proposal| &proposal.overlays));
         let clusters = overlays.map(|overlay| &overlay.incident.cluster).collect();
-        let cluster = self.query.select_cluster(clusters, &config_in(base_tree)?.unwrap_or_default(), context)?;
-        let is_for_cluster = |overlay: &&FoundIncident| overlay.incident.cluster.shown() == cluster;
+        let cluster =
+            self.query.select_cluster(clusters, &read_committed_config(base_tree)?.unwrap_or_default(), context)?;
+        let is_for_cluster = |overlay: &&FoundIncident| overlay.incident.cluster.to_selector() == cluster;
 
         let in_base = merged.into_iter().find(is_for_cluster);
         let merged_stage = in_base.map(|overlay| overlay.incident.stage);
@@ -157,10 +158,10 @@ impl ProposalSearch<'_> {
 
         for stage in [Stage::Protect, Stage::Resume, Stage::Failback] {
             let branch = branch_name(self.id, stage);
-            let mut tip = self.branches.tips.get(&branch);
+            let mut tip = self.branches.open_tips.get(&branch);
             // A merged branch can hold an incident that was removed since, so it counts only if the user names it.
             if self.query.incident.is_some() {
-                tip = tip.or(self.branches.merged.get(&branch));
+                tip = tip.or(self.branches.merged_tips.get(&branch));
             }
 
             if let Some(tip) = tip {
@@ -173,7 +174,7 @@ impl ProposalSearch<'_> {
 
     /// Reads leeward's last commit for an incident whose files and branches are gone.
     fn read_stage_from_history(&self) -> anyhow::Result<Option<ProposedStage>> {
-        let Some(commit) = self.repository.newest_ours(&self.base.commit, self.id)? else { return Ok(None) };
+        let Some(commit) = self.repository.latest_incident_commit(&self.base.commit, self.id)? else { return Ok(None) };
         let overlays = self.read_overlays(&commit)?;
         let latest = overlays.iter().map(|overlay| overlay.incident.stage).max_by_key(|stage| stage.position());
 
@@ -189,25 +190,27 @@ impl ProposalSearch<'_> {
     fn merge_state(&self, base_tree: &Tree<'_>, overlay: &FoundIncident, stage: Stage) -> anyhow::Result<MergedState> {
         let FoundIncident { folder, incident } = overlay;
         let history = OverlayHistory { repository: self.repository, base: self.base, folder, incident };
-        let open_tip = self.branches.tips.get(&branch_name(self.id, stage));
+        let open_tip = self.branches.open_tips.get(&branch_name(self.id, stage));
         let short_id = |commit: &Commit| commit.short().to_owned();
 
         Ok(match (history.trace_stage(stage)?, open_tip) {
-            (Landing::Stands { commit, merge }, _) => match find_missing_include(base_tree, overlay)? {
+            (ChangeStatus::Merged { commit, merge }, _) => match find_missing_include(base_tree, overlay)? {
                 Some(kustomization) => {
                     let repair = self.query.repository.apply_to(repair_command(incident));
                     MergedState::Inactive { kustomization, repair: repair.into() }
                 }
                 None => {
-                    MergedState::Stands { commit: commit.as_ref().map(short_id), merge: merge.as_ref().map(short_id) }
+                    MergedState::Active { commit: commit.as_ref().map(short_id), merge: merge.as_ref().map(short_id) }
                 }
             },
-            (Landing::TakenOut(_) | Landing::Never, Some(tip)) => MergedState::Open { tip: short_id(tip) },
-            (Landing::TakenOut(commit), None) => {
-                MergedState::TakenOut { by: short_id(&commit), summary: commit.summary }
+            (ChangeStatus::Reverted(_) | ChangeStatus::NeverMerged, Some(tip)) => {
+                MergedState::Open { tip: short_id(tip) }
             }
-            (Landing::Never, None) if self.repository.is_shallow() => MergedState::CutOff,
-            (Landing::Never, None) => return Err(self.not_proposed_error(incident, stage).into()),
+            (ChangeStatus::Reverted(commit), None) => {
+                MergedState::Reverted { by: short_id(&commit), summary: commit.summary }
+            }
+            (ChangeStatus::NeverMerged, None) if self.repository.is_shallow() => MergedState::ShallowHistory,
+            (ChangeStatus::NeverMerged, None) => return Err(self.not_proposed_error(incident, stage).into()),
         })
     }
 
@@ -232,7 +235,7 @@ fn read_hydrator_source(tree: &Tree<'_>) -> anyhow::Result<Option<String>> {
 fn find_original_storages(moves: &[&Incident], incident: &Incident) -> BTreeMap<String, String> {
     let mut storages = BTreeMap::new();
     for other in moves.iter().filter(|other| other.cluster.is_same_cluster(&incident.cluster)) {
-        for storage in other.old_homes() {
+        for storage in other.original_storages() {
             storages.insert(storage, other.id.clone());
         }
     }
@@ -246,7 +249,7 @@ fn first_in_chain<'a>(moves: &[&'a Incident], incident: &'a Incident) -> &'a Inc
         other.action.is_outage()
             && other.cluster.is_same_cluster(&incident.cluster)
             && other.opened_at < incident.opened_at
-            && incident.starts_at(other)
+            && incident.affects_target_of(other)
     });
 
     previous.map_or(incident, |previous| first_in_chain(moves, previous))

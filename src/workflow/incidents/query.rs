@@ -3,12 +3,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Branches;
+use super::IncidentBranches;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
 use crate::model::config::Config;
-use crate::model::incident::{ClusterName, FoundIncident, Stage};
-use crate::model::name::{nearest, nearest_cluster};
+use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
+use crate::model::name::{closest_cluster_name, closest_name};
 use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
 
@@ -39,7 +39,7 @@ impl ProposalQuery {
         repository: &Repository,
         base: &Base,
         merged: &[FoundIncident],
-        branches: &Branches,
+        branches: &IncidentBranches,
     ) -> anyhow::Result<String> {
         let successors = find_successors(merged);
         let merged_ids = merged.iter().map(|overlay| overlay.incident.id.as_str());
@@ -55,11 +55,14 @@ impl ProposalQuery {
         }
 
         // An incident that was removed can still be selected by name.
-        if open_ids.contains(id) || branches.taken.contains(id) || repository.newest_ours(&base.commit, id)?.is_some() {
+        if open_ids.contains(id)
+            || branches.used_ids.contains(id)
+            || repository.latest_incident_commit(&base.commit, id)?.is_some()
+        {
             return Ok(id.to_owned());
         }
 
-        let failure = match nearest(id, open_ids.iter().copied()).or(open_ids.first().copied()) {
+        let failure = match closest_name(id, open_ids.iter().copied()).or(open_ids.first().copied()) {
             Some(similar) => refused(format!("no incident `{id}` {IS_IN_GIT}, only {}", list_names(&open_ids)))
                 .hint(Hint::flag("--incident", similar)),
             None => refused(format!("no incident `{id}` {IS_IN_GIT}, as of the last fetch"))
@@ -68,7 +71,7 @@ impl ProposalQuery {
         Err(failure.into())
     }
 
-    fn only_open_incident(&self, open_ids: &BTreeSet<&str>, branches: &Branches) -> Result<String, Failure> {
+    fn only_open_incident(&self, open_ids: &BTreeSet<&str>, branches: &IncidentBranches) -> Result<String, Failure> {
         if let Some(&first) = open_ids.first() {
             if open_ids.len() == 1 {
                 return Ok(first.to_owned());
@@ -92,24 +95,26 @@ impl ProposalQuery {
     /// kubeconfig context other than `context`.
     pub(super) fn select_cluster(
         &self,
-        mut candidates: Vec<&ClusterName>,
+        mut candidates: Vec<&IncidentCluster>,
         config: &Config,
         context: Option<&str>,
     ) -> Result<String, Failure> {
-        let has_name = |cluster: &&ClusterName| self.cluster.as_deref().is_none_or(|name| cluster.is_named(name));
-        let is_preferred =
-            |cluster: &&ClusterName| has_name(cluster) && config.conflicting_context(&cluster.id(), context).is_none();
+        let has_name =
+            |cluster: &&IncidentCluster| self.cluster.as_deref().is_none_or(|name| cluster.matches_selector(name));
+        let is_preferred = |cluster: &&IncidentCluster| {
+            has_name(cluster) && config.conflicting_context(&cluster.id(), context).is_none()
+        };
         if candidates.iter().any(is_preferred) {
             candidates.retain(is_preferred);
         }
 
-        let by_name: BTreeMap<_, _> = candidates.into_iter().map(|cluster| (cluster.shown(), cluster)).collect();
-        let matching: Vec<&ClusterName> = by_name.values().copied().filter(has_name).collect();
+        let by_name: BTreeMap<_, _> = candidates.into_iter().map(|cluster| (cluster.to_selector(), cluster)).collect();
+        let matching: Vec<&IncidentCluster> = by_name.values().copied().filter(has_name).collect();
         let names: Vec<&str> = by_name.keys().map(String::as_str).collect();
         let listed = list_names(&names);
 
         let message = match (matching.as_slice(), &self.cluster) {
-            ([only], _) => return Ok(only.shown()),
+            ([only], _) => return Ok(only.to_selector()),
             ([], None) => {
                 let history = SuggestedCommand::git("log").switch("--").operand("*/recovery/*");
                 return Err(refused("the incident names no cluster").hint(history));
@@ -118,7 +123,7 @@ impl ProposalQuery {
             _ => format!("the incident has several clusters, but only one can be verified at a time: {listed}"),
         };
 
-        let similar = nearest_cluster(self.cluster.as_deref().unwrap_or_default(), &names);
+        let similar = closest_cluster_name(self.cluster.as_deref().unwrap_or_default(), &names);
         Err(refused(message).hint(Hint::flag("--cluster", ArgumentValue::known_or(similar, "NAME"))))
     }
 }
@@ -129,7 +134,7 @@ fn find_successors(merged: &[FoundIncident]) -> BTreeMap<&str, &str> {
     let mut still_current = BTreeSet::new();
 
     for FoundIncident { incident, .. } in merged {
-        if let Some(later) = merged.iter().find(|other| other.incident.moved_on_from(incident)) {
+        if let Some(later) = merged.iter().find(|other| other.incident.supersedes(incident)) {
             successors.insert(incident.id.as_str(), later.incident.id.as_str());
         } else {
             still_current.insert(incident.id.as_str());

@@ -8,7 +8,7 @@ use super::files::INCIDENT_FILE;
 use crate::git::Commit;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
-use crate::report::Standing;
+use crate::report::IncidentGitState;
 
 pub(crate) struct IncidentRecord {
     pub(crate) id: String,
@@ -16,7 +16,7 @@ pub(crate) struct IncidentRecord {
     pub(crate) incident: Option<Incident>,
     /// The folder of the overlay.
     pub(crate) folder: RepoPath,
-    pub(crate) state: Standing,
+    pub(crate) state: IncidentGitState,
     /// Explains `state` to the user.
     pub(crate) message: String,
     pub(crate) proposed: Option<ProposedBranch>,
@@ -29,10 +29,10 @@ pub(crate) struct IncidentRecord {
 }
 
 impl IncidentRecord {
-    pub(super) fn new(incident: Incident, folder: RepoPath, state: Standing, message: String) -> Self {
+    pub(super) fn new(incident: Incident, folder: RepoPath, state: IncidentGitState, message: String) -> Self {
         Self {
             id: incident.id.clone(),
-            before_revert: (state == Standing::TakenOut).then(|| incident.clone()),
+            before_revert: (state == IncidentGitState::TakenOut).then(|| incident.clone()),
             incident: Some(incident),
             folder,
             state,
@@ -45,13 +45,13 @@ impl IncidentRecord {
 
     /// Creates the record of an unreadable incident file. The id comes from its folder, `<root>/recovery/<id>`.
     pub(super) fn unreadable(folder: &RepoPath, root: &RepoPath, message: String) -> Self {
-        let relative_path = folder.below(root).unwrap_or_default();
+        let relative_path = folder.relative_to(root).unwrap_or_default();
 
         Self {
             id: relative_path.split('/').nth(1).unwrap_or(relative_path).to_owned(),
             incident: None,
             folder: folder.clone(),
-            state: Standing::Unreadable,
+            state: IncidentGitState::Unreadable,
             message,
             proposed: None,
             superseded_by: None,
@@ -83,7 +83,7 @@ impl IncidentRecord {
 
     /// Returns whether the overlay is merged and, as far as is known, in effect.
     pub(crate) fn is_active(&self) -> bool {
-        matches!(self.state, Standing::InBase | Standing::Edited)
+        matches!(self.state, IncidentGitState::InBase | IncidentGitState::Edited)
     }
 
     /// Returns whether `folder` holds this overlay. The record of a branch only knows `recovery/<id>`, which can have
@@ -125,6 +125,6 @@ pub(super) struct RecordKey {
 
 impl RecordKey {
     pub(super) fn new(incident: &Incident) -> Self {
-        Self { incident_id: incident.id.clone(), cluster: incident.cluster.shown() }
+        Self { incident_id: incident.id.clone(), cluster: incident.cluster.to_selector() }
     }
 }

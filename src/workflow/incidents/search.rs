@@ -5,18 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::branches::{Branches, branch_name, incident_id_of};
+use super::branches::{IncidentBranches, branch_name, incident_id_of};
 use super::files::INCIDENT_FILE;
 use super::history::{OverlayHistory, StageRevert, describe_commit};
 use super::record::{IncidentRecord, ProposedBranch, RecordKey};
 use crate::discovery;
-use crate::git::{Base, Landing, Repository};
+use crate::git::{Base, ChangeStatus, Repository};
 use crate::lifecycle::has_resume_stage;
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
 use crate::model::path::RepoPath;
-use crate::report::{Standing, lasting};
-use crate::workflow::recovery::{describe_misplaced, placed};
+use crate::report::{IncidentGitState, format_duration};
+use crate::workflow::recovery::{describe_misplaced, is_overlay_folder};
 
 /// A branch without a new commit for this long counts as abandoned.
 const ABANDONED_AFTER: SignedDuration = SignedDuration::from_hours(7 * 24);
@@ -27,14 +27,19 @@ const REMOVAL_SEARCH_PERIOD: SignedDuration = SignedDuration::from_hours(30 * 24
 pub(super) struct IncidentSearch<'a> {
     repository: &'a Repository,
     base: &'a Base,
-    branches: &'a Branches,
+    branches: &'a IncidentBranches,
     now: Timestamp,
     /// The branch name and incident file of the latest proposed stage of each record.
     latest_proposals: BTreeMap<RecordKey, (&'a str, &'a Incident)>,
 }
 
 impl<'a> IncidentSearch<'a> {
-    pub(super) fn new(repository: &'a Repository, base: &'a Base, branches: &'a Branches, now: Timestamp) -> Self {
+    pub(super) fn new(
+        repository: &'a Repository,
+        base: &'a Base,
+        branches: &'a IncidentBranches,
+        now: Timestamp,
+    ) -> Self {
         let mut latest_proposals: BTreeMap<RecordKey, (&str, &Incident)> = BTreeMap::new();
         for (branch, incident) in &branches.open {
             let key = RecordKey::new(incident);
@@ -52,13 +57,15 @@ impl<'a> IncidentSearch<'a> {
         let mut records = Vec::new();
         let mut findings = Vec::new();
 
-        for file in discovery::incidents(&tree, &tree.walk()?)? {
+        for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
             let folder = file.path.parent();
-            match file.read() {
-                Ok(incident) if placed(&folder, &incident) => records.push(self.merged_record(&folder, &incident)?),
+            match file.parse() {
+                Ok(incident) if is_overlay_folder(&folder, &incident) => {
+                    records.push(self.merged_record(&folder, &incident)?)
+                }
                 Ok(incident) => findings.push(describe_misplaced(&file, &incident)),
                 Err(error) => {
-                    let message = format!("`{}` cannot be read: {}", file.path, error.fact);
+                    let message = format!("`{}` cannot be read: {}", file.path, error.message);
                     records.push(IncidentRecord::unreadable(&folder, &file.root, message));
                 }
             }
@@ -70,8 +77,8 @@ impl<'a> IncidentSearch<'a> {
     fn merged_record(&self, folder: &RepoPath, incident: &Incident) -> anyhow::Result<IncidentRecord> {
         let history = self.history(folder, incident);
         let (state, message) = match history.describe_manual_edit()? {
-            Some(edit) => (Standing::Edited, format!("in {}, edited by hand since: {edit}", self.base.name)),
-            None => (Standing::InBase, format!("in {}{}", self.base.name, merge_suffix(&history)?)),
+            Some(edit) => (IncidentGitState::Edited, format!("in {}, edited by hand since: {edit}", self.base.name)),
+            None => (IncidentGitState::InBase, format!("in {}{}", self.base.name, merge_suffix(&history)?)),
         };
         let mut record = IncidentRecord::new(incident.clone(), folder.clone(), state, message);
 
@@ -99,7 +106,7 @@ impl<'a> IncidentSearch<'a> {
         }
 
         if let Some(commit) = history.find_addition()? {
-            record.merged_at = Some(self.repository.made_at(&commit)?);
+            record.merged_at = Some(self.repository.commit_time(&commit)?);
         }
 
         Ok(record)
@@ -109,7 +116,7 @@ impl<'a> IncidentSearch<'a> {
     fn find_repair_branch(&self, history: &OverlayHistory<'_>) -> anyhow::Result<Option<ProposedBranch>> {
         let incident = history.incident;
         let branch = branch_name(&incident.id, incident.stage);
-        let Some(tip) = self.branches.tips.get(&branch) else { return Ok(None) };
+        let Some(tip) = self.branches.open_tips.get(&branch) else { return Ok(None) };
         let Some(merge) = history.find_addition()? else { return Ok(None) };
 
         let root = RepoPath::parse(&incident.cluster.root)?;
@@ -123,13 +130,13 @@ impl<'a> IncidentSearch<'a> {
     }
 
     fn proposed_branch(&self, name: &str, stage: Stage) -> anyhow::Result<ProposedBranch> {
-        let tip = self.branches.tips[name].clone();
-        let age = self.now.duration_since(self.repository.made_at(&tip)?);
+        let tip = self.branches.open_tips[name].clone();
+        let age = self.now.duration_since(self.repository.commit_time(&tip)?);
 
         Ok(ProposedBranch {
             stage,
             name: name.to_owned(),
-            revision: self.repository.name_with(name, &tip)?,
+            revision: self.repository.branch_name_at(name, &tip)?,
             tip,
             stale_for: (age > ABANDONED_AFTER).then_some(age),
             is_pull_request_closed: false,
@@ -147,7 +154,7 @@ impl<'a> IncidentSearch<'a> {
 
             let branch = self.proposed_branch(name, incident.stage)?;
             let folder = RepoPath::parse(&incident.cluster.root)?.join("recovery")?.join(&incident.id)?;
-            let state = if branch.is_abandoned() { Standing::Abandoned } else { Standing::Proposed };
+            let state = if branch.is_abandoned() { IncidentGitState::Abandoned } else { IncidentGitState::Proposed };
 
             let staleness = staleness_suffix(&branch);
             let removal = removal_suffix(&self.history(&folder, incident))?;
@@ -166,12 +173,15 @@ impl<'a> IncidentSearch<'a> {
 
         // Forges often delete merged branches, so the recent history is searched too.
         let since = self.now.checked_sub(REMOVAL_SEARCH_PERIOD).unwrap_or(Timestamp::MIN);
-        for file in self.repository.removed(&self.base.commit, INCIDENT_FILE, since)? {
-            let Some(incident) = Incident::of_bytes(&file.bytes) else { continue };
+        for file in self.repository.deleted_files(&self.base.commit, INCIDENT_FILE, since)? {
+            let Some(incident) = Incident::from_bytes(&file.bytes) else { continue };
             let Ok(path) = RepoPath::parse(&file.path) else { continue };
             let folder = path.parent();
             let key = RecordKey::new(&incident);
-            if known.contains(&key) || !placed(&folder, &incident) || covers_stage(records.get(&key), incident.stage) {
+            if known.contains(&key)
+                || !is_overlay_folder(&folder, &incident)
+                || covers_stage(records.get(&key), incident.stage)
+            {
                 continue;
             }
 
@@ -179,7 +189,7 @@ impl<'a> IncidentSearch<'a> {
                 Some(earlier) => earlier.message.clone(),
                 None => format!("it was in {}; {} removed it", self.base.name, describe_commit(&file.commit)),
             };
-            records.insert(key, IncidentRecord::new(incident, folder, Standing::TakenOut, message));
+            records.insert(key, IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message));
         }
 
         Ok(records.into_values().collect())
@@ -191,21 +201,21 @@ impl<'a> IncidentSearch<'a> {
     ) -> anyhow::Result<BTreeMap<RecordKey, IncidentRecord>> {
         let mut records = BTreeMap::new();
 
-        for (branch, tip) in &self.branches.merged {
+        for (branch, tip) in &self.branches.merged_tips {
             let tree = self.repository.tree(tip)?;
-            for file in discovery::incidents(&tree, &tree.walk()?)? {
-                let Some(incident) = Incident::of_bytes(&file.bytes) else { continue };
+            for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
+                let Some(incident) = Incident::from_bytes(&file.bytes) else { continue };
                 let folder = file.path.parent();
                 let key = RecordKey::new(&incident);
                 let belongs_to_branch =
-                    incident_id_of(branch) == Some(incident.id.as_str()) && placed(&folder, &incident);
+                    incident_id_of(branch) == Some(incident.id.as_str()) && is_overlay_folder(&folder, &incident);
                 if !belongs_to_branch || known.contains(&key) || covers_stage(records.get(&key), incident.stage) {
                     continue;
                 }
 
                 let removal = removal_suffix(&self.history(&folder, &incident))?;
                 let message = format!("{branch} was merged, but is no longer in {}{removal}", self.base.name);
-                records.insert(key, IncidentRecord::new(incident, folder, Standing::TakenOut, message));
+                records.insert(key, IncidentRecord::new(incident, folder, IncidentGitState::TakenOut, message));
             }
         }
 
@@ -226,7 +236,7 @@ fn covers_stage(record: Option<&IncidentRecord>, stage: Stage) -> bool {
 // Each suffix below continues a message, and is empty if there is nothing to add.
 
 fn merge_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
-    let Landing::Stands { commit, merge } = history.trace_stage(history.incident.stage)? else {
+    let ChangeStatus::Merged { commit, merge } = history.trace_stage(history.incident.stage)? else {
         return Ok(String::new());
     };
 
@@ -241,5 +251,5 @@ fn removal_suffix(history: &OverlayHistory<'_>) -> anyhow::Result<String> {
 }
 
 fn staleness_suffix(branch: &ProposedBranch) -> String {
-    branch.stale_for.map(|age| format!(" and unchanged for {}", lasting(age.as_secs()))).unwrap_or_default()
+    branch.stale_for.map(|age| format!(" and unchanged for {}", format_duration(age.as_secs()))).unwrap_or_default()
 }

@@ -3,7 +3,7 @@
 use anyhow::Context as _;
 
 use super::files::is_in_overlay_of;
-use super::{Branches, branch_name};
+use super::{IncidentBranches, branch_name};
 use crate::discovery;
 use crate::git::{Base, Repository};
 use crate::model::incident::{Incident, Stage};
@@ -20,22 +20,27 @@ pub(crate) struct IncidentStages {
 impl IncidentStages {
     /// # Errors
     /// Fails if the base has an unreadable file of this incident.
-    pub(crate) fn read(repository: &Repository, base: &Base, branches: &Branches, id: &str) -> anyhow::Result<Self> {
+    pub(crate) fn read(
+        repository: &Repository,
+        base: &Base,
+        branches: &IncidentBranches,
+        id: &str,
+    ) -> anyhow::Result<Self> {
         let tree = repository.tree(&base.commit)?;
         let mut merged = Vec::new();
-        for file in discovery::incidents(&tree, &tree.walk()?)? {
+        for file in discovery::find_incident_files(&tree, &tree.walk()?)? {
             if is_in_overlay_of(file.path.as_str(), id) {
-                merged.push(file.read().with_context(|| format!("failed to read `{}`", file.path))?);
+                merged.push(file.parse().with_context(|| format!("failed to read `{}`", file.path))?);
             }
         }
 
         let on_branches = branches.open.iter().map(|(_, incident)| incident);
         let outage = merged.iter().chain(on_branches).find(|incident| incident.id == id && incident.action.is_outage());
-        let has_open_branch = |stage: &Stage| branches.tips.contains_key(&branch_name(id, *stage));
+        let has_open_branch = |stage: &Stage| branches.open_tips.contains_key(&branch_name(id, *stage));
 
         Ok(Self {
             proposed: Stage::ALL.into_iter().filter(has_open_branch).collect(),
-            failed_storage: outage.and_then(|incident| incident.old_homes().into_iter().next()),
+            failed_storage: outage.and_then(|incident| incident.original_storages().into_iter().next()),
             latest_merged: merged.into_iter().max_by_key(|incident| incident.stage.position()),
         })
     }

@@ -2,8 +2,8 @@
 
 use super::extra_folders::{FolderPurpose, RequiredFolder};
 use super::{KeyAction, KeyContext};
-use crate::failure::outside;
-use crate::s3::{Keys, Place, Proof, list, policy, prove};
+use crate::failure::external;
+use crate::s3::{PermissionReport, S3Credentials, S3Location, backup_policy, list_objects, test_permissions};
 
 /// The error code for a bucket that does not exist.
 pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
@@ -11,27 +11,27 @@ pub(super) const MISSING_BUCKET: &str = "NoSuchBucket";
 /// The result of testing a key in one folder.
 pub(super) struct FolderTest {
     pub(super) folder: RequiredFolder,
-    pub(super) result: Proof,
+    pub(super) result: PermissionReport,
 }
 
 impl FolderTest {
     pub(super) fn has_passed(&self) -> bool {
-        self.result.calls.iter().all(|call| call.answer == Ok(Ok(())))
+        self.result.operations.iter().all(|call| call.result == Ok(Ok(())))
     }
 
     /// Returns whether any call failed with this S3 error code.
     pub(super) fn has_code(&self, code: &str) -> bool {
-        self.result.calls.iter().any(|call| call.code() == Some(code))
+        self.result.operations.iter().any(|call| call.denial_code() == Some(code))
     }
 
     fn is_refused(&self) -> bool {
-        self.result.calls.iter().any(|call| call.code().is_some())
+        self.result.operations.iter().any(|call| call.denial_code().is_some())
     }
 
     /// Returns whether nothing but `HeadBucket` is refused. An older MinIO needs a wider policy for that call.
     fn lacks_only_head(&self) -> bool {
         self.is_refused()
-            && self.result.calls.iter().all(|call| call.code().is_none() || call.operation == "HeadBucket")
+            && self.result.operations.iter().all(|call| call.denial_code().is_none() || call.operation == "HeadBucket")
     }
 }
 
@@ -47,14 +47,18 @@ impl KeyContext<'_> {
     }
 
     /// Tests a key. A missing bucket matters only if a storage writes to it.
-    pub(super) fn test_key(&self, keys: &Keys) -> anyhow::Result<Vec<FolderTest>> {
+    pub(super) fn test_key(&self, keys: &S3Credentials) -> anyhow::Result<Vec<FolderTest>> {
         let mut tests = self.test_folders(self.list_folders(), keys)?;
         tests.retain(|test| test.folder.purpose == FolderPurpose::Storage || !test.has_code(MISSING_BUCKET));
         Ok(tests)
     }
 
     /// Grants a generated key the permissions that it lacks, and updates `tests`. Returns notes for the user.
-    pub(super) fn repair_policy(&self, keys: &Keys, tests: &mut Vec<FolderTest>) -> anyhow::Result<Vec<String>> {
+    pub(super) fn repair_policy(
+        &self,
+        keys: &S3Credentials,
+        tests: &mut Vec<FolderTest>,
+    ) -> anyhow::Result<Vec<String>> {
         let storages = || tests.iter().filter(|test| test.folder.purpose == FolderPurpose::Storage);
         let mut notes = Vec::new();
 
@@ -62,10 +66,10 @@ impl KeyContext<'_> {
         let is_unusable = storages().any(FolderTest::lacks_only_head)
             && storages().all(|test| test.lacks_only_head() || !test.is_refused());
         if is_unusable {
-            let wider = policy(&list_locations(&self.list_folders()), true);
-            match self.connect_admin().and_then(|admin| admin.allow(keys, &wider)) {
+            let wider = backup_policy(&list_locations(&self.list_folders()), true);
+            match self.connect_admin().and_then(|admin| admin.set_policy(keys, &wider)) {
                 Ok(()) => *tests = self.test_key(keys)?,
-                Err(error) => notes.push(format!("the policy of the key could not be changed: {}", error.fact)),
+                Err(error) => notes.push(format!("the policy of the key could not be changed: {}", error.message)),
             }
             return Ok(notes);
         }
@@ -78,19 +82,20 @@ impl KeyContext<'_> {
         // Add the missing folders. If only `HeadBucket` still fails, use the wider policy for older servers.
         for is_old_server in [false, true] {
             let needs_rights = |test: &&FolderTest| test.is_refused() && test.lacks_only_head() == is_old_server;
-            let missing: Vec<Place> =
+            let missing: Vec<S3Location> =
                 tests.iter().filter(needs_rights).map(|test| test.folder.location.clone()).collect();
             if missing.is_empty() {
                 continue;
             }
 
-            if let Err(error) =
-                self.connect_admin().and_then(|admin| admin.extend_policy(keys, &policy(&missing, is_old_server)))
+            if let Err(error) = self
+                .connect_admin()
+                .and_then(|admin| admin.extend_policy(keys, &backup_policy(&missing, is_old_server)))
             {
-                notes.push(format!("the policy of the key could not be changed: {}", error.fact));
+                notes.push(format!("the policy of the key could not be changed: {}", error.message));
                 break;
             }
-            let paths: Vec<String> = missing.iter().map(Place::path).collect();
+            let paths: Vec<String> = missing.iter().map(S3Location::path).collect();
             notes.push(format!("added `{}` to the policy of the key", paths.join("`, `")));
             *tests = self.test_key(keys)?;
         }
@@ -103,7 +108,8 @@ impl KeyContext<'_> {
     pub(super) fn drop_unneeded_copy_folders(&self, tests: &mut Vec<FolderTest>) -> Vec<String> {
         let mut warnings = Vec::new();
         tests.retain(|test| {
-            if test.folder.purpose != FolderPurpose::Copies || !test.is_refused() || test.result.left.is_some() {
+            if test.folder.purpose != FolderPurpose::Copies || !test.is_refused() || test.result.leftover_key.is_some()
+            {
                 return true;
             }
 
@@ -123,9 +129,13 @@ impl KeyContext<'_> {
     /// Returns whether a folder holds objects, if the admin credentials can tell.
     fn has_objects(&self, folder: &RequiredFolder) -> Option<bool> {
         let admin = self.admin_keys.as_ref()?;
-        if let Ok(objects) =
-            list(&folder.location, admin, &format!("{}/", folder.location.prefix), self.request.timeout, self.now)
-        {
+        if let Ok(objects) = list_objects(
+            &folder.location,
+            admin,
+            &format!("{}/", folder.location.prefix),
+            self.request.timeout,
+            self.now,
+        ) {
             return Some(!objects.is_empty());
         }
 
@@ -133,9 +143,9 @@ impl KeyContext<'_> {
         test.has_code(MISSING_BUCKET).then_some(false)
     }
 
-    fn test_folders(&self, folders: Vec<RequiredFolder>, keys: &Keys) -> anyhow::Result<Vec<FolderTest>> {
-        let random = getrandom::u64().map_err(|error| outside(format!("no random bytes: {error}")))?;
-        let results = prove(
+    fn test_folders(&self, folders: Vec<RequiredFolder>, keys: &S3Credentials) -> anyhow::Result<Vec<FolderTest>> {
+        let random = getrandom::u64().map_err(|error| external(format!("no random bytes: {error}")))?;
+        let results = test_permissions(
             &list_locations(&folders),
             keys,
             &format!("leeward-probe-{random:016x}"),
@@ -146,6 +156,6 @@ impl KeyContext<'_> {
     }
 }
 
-pub(super) fn list_locations(folders: &[RequiredFolder]) -> Vec<Place> {
+pub(super) fn list_locations(folders: &[RequiredFolder]) -> Vec<S3Location> {
     folders.iter().map(|folder| folder.location.clone()).collect()
 }

@@ -10,12 +10,12 @@ use super::sharing::SecretRef;
 use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
-use crate::publish::{Delivery, KeptBy, KubeContext, Request};
-use crate::s3::Keys;
+use crate::publish::{Delivery, DeliveryRequest, KubeContext, SecretManagement};
+use crate::s3::S3Credentials;
 
 impl KeyContext<'_> {
     /// Returns the commands or the advice for each Secret.
-    pub(super) fn plan_deliveries(&self, git: &GitState, keys: &Keys) -> anyhow::Result<Vec<Delivery>> {
+    pub(super) fn plan_deliveries(&self, git: &GitState, keys: &S3Credentials) -> anyhow::Result<Vec<Delivery>> {
         // The commands run in the top folder of the repository.
         let key_file = self.request.key_file.canonicalize().unwrap_or_else(|_| self.request.key_file.clone());
         let kubeconfig = self.request.kubeconfig.as_ref().map(std::path::absolute).transpose()?;
@@ -35,19 +35,19 @@ impl KeyContext<'_> {
                 SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
             });
 
-            let secret_request = Request {
+            let secret_request = DeliveryRequest {
                 root: &id.root,
                 namespace: id.namespace.as_deref(),
                 secret,
-                keys: &key_file.to_string_lossy(),
+                key_file: &key_file.to_string_lossy(),
                 has_token: keys.token.is_some(),
                 context: self.choose_context(git, id, has_several_roots),
                 kubeconfig: kubeconfig.as_deref(),
                 sealing: &git.sources.find_sealing(id),
-                like: model_source.as_deref(),
+                model_source: model_source.as_deref(),
                 exists: &|file| git.paths.contains(file.as_str()),
             };
-            let mut delivery = secret_request.delivery(&git.sources.find(id, secret));
+            let mut delivery = secret_request.plan_delivery(&git.sources.find(id, secret));
 
             if let Some(conflict) =
                 self.scope.conflicts.get(&SecretRef { cluster: id.clone(), name: secret.to_owned() })
@@ -56,7 +56,7 @@ impl KeyContext<'_> {
             }
             if has_several_roots
                 && secret_request.context == KubeContext::Current
-                && delivery.kept_by == KeptBy::Cluster
+                && delivery.kept_by == SecretManagement::Cluster
             {
                 delivery.note.get_or_insert_with(|| format!("run this in the context of {}", id.root));
             }
@@ -66,7 +66,7 @@ impl KeyContext<'_> {
         withhold_competing_seals(&mut deliveries);
 
         let mut seen = BTreeSet::new();
-        deliveries.retain(|delivery| seen.insert((delivery.shown(), delivery.commands.clone())));
+        deliveries.retain(|delivery| seen.insert((delivery.summary(), delivery.commands.clone())));
         Ok(deliveries)
     }
 
@@ -95,7 +95,7 @@ impl KeyContext<'_> {
 /// Withholds commands that would seal one Secret of one file in different ways: only the last site could decrypt it.
 fn withhold_competing_seals(deliveries: &mut [Delivery]) {
     let mut by_file: BTreeMap<_, Vec<&mut Delivery>> = BTreeMap::new();
-    for delivery in deliveries.iter_mut().filter(|delivery| delivery.kept_by == KeptBy::SealedSecrets) {
+    for delivery in deliveries.iter_mut().filter(|delivery| delivery.kept_by == SecretManagement::SealedSecrets) {
         by_file.entry((delivery.file.clone(), delivery.secret.clone())).or_default().push(delivery);
     }
 

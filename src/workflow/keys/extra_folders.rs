@@ -16,9 +16,9 @@ use crate::failure::Failure;
 use crate::model::backup::Storage;
 use crate::model::observed::BackupObject;
 use crate::model::target::Target;
-use crate::model::target_entry::WrittenAs;
-use crate::s3::Place;
-use crate::verify::Destination;
+use crate::model::target_entry::TargetSyntax;
+use crate::s3::S3Location;
+use crate::verify::BackupDestination;
 
 /// Why a key needs a folder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub(super) enum FolderPurpose {
 
 #[derive(Clone)]
 pub(super) struct RequiredFolder {
-    pub(super) location: Place,
+    pub(super) location: S3Location,
     pub(super) purpose: FolderPurpose,
 }
 
@@ -57,7 +57,7 @@ impl ExtraFolders {
         extra_folders.add_copies(git, scope);
 
         // Access to a storage's folder includes its subfolders.
-        let configured: BTreeSet<String> = scope.locations.iter().map(Place::path).collect();
+        let configured: BTreeSet<String> = scope.locations.iter().map(S3Location::path).collect();
         extra_folders.folders.retain(|path, _| {
             let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
             !parents.chain([path.as_str()]).any(|folder| configured.contains(folder))
@@ -79,12 +79,13 @@ impl ExtraFolders {
         }
 
         for backup in &cluster.backups {
-            let Some(destination) = Destination::parse(&backup.destination) else { continue };
+            let Some(destination) = BackupDestination::parse(&backup.destination) else { continue };
             let Some(storage) = recorded_storage(backup, cluster) else { continue };
 
             if uses_key(&storage) {
                 let prefix = destination.path.rsplit_once('/').map_or("", |(folder, _)| folder);
-                let s3 = json!({"bucket": destination.bucket, "prefix": prefix, "region": storage.text("region")});
+                let s3 =
+                    json!({"bucket": destination.bucket, "prefix": prefix, "region": storage.string_field("region")});
                 let folder = Storage { name: storage.name, value: json!({"type": "s3", "s3": s3}) };
                 self.add(scope, backup_location(&folder).map(|location| vec![location]), FolderPurpose::Live);
             } else if is_rotated(&storage) {
@@ -101,7 +102,7 @@ impl ExtraFolders {
             };
 
             for (name, entry) in git.declared.targets(cluster) {
-                let Ok(Target::S3(target)) = entry.target(name, WrittenAs::Fields) else { continue };
+                let Ok(Target::S3(target)) = entry.to_target(name, TargetSyntax::Fields) else { continue };
                 let copies = target_storage(name, &target, &folder);
                 let uses_key =
                     storages.iter().any(|storage| storage.credentials_secret() == copies.credentials_secret());
@@ -113,15 +114,15 @@ impl ExtraFolders {
         }
     }
 
-    fn add(&mut self, scope: &KeyScope, locations: Result<Vec<Place>, Failure>, purpose: FolderPurpose) {
+    fn add(&mut self, scope: &KeyScope, locations: Result<Vec<S3Location>, Failure>, purpose: FolderPurpose) {
         let locations = locations.unwrap_or_else(|failure| {
-            self.untestable.insert(failure.fact);
+            self.untestable.insert(failure.message);
             Vec::new()
         });
 
-        for Place { bucket, prefix, region, .. } in locations {
+        for S3Location { bucket, prefix, region, .. } in locations {
             // The key goes only to the server that Git or the flags name.
-            let location = Place { bucket, prefix, region, ..scope.locations[0].clone() };
+            let location = S3Location { bucket, prefix, region, ..scope.locations[0].clone() };
             self.folders.entry(location.path()).or_insert(RequiredFolder { location, purpose });
         }
     }

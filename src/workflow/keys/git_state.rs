@@ -3,17 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::other_clusters::{OtherCluster, find_other_clusters};
-use crate::discovery::{Inventory, Root, SecretSources, SecretTree, SurveyedTree};
+use crate::discovery::{IndexedTree, Inventory, Root, SecretSources, SecretTree};
 use crate::fleet::Fleet;
 use crate::git::Repository;
 use crate::model::cluster::ClusterId;
-use crate::workflow::declared_clusters::Known;
-use crate::workflow::recovery::{config_in, load_fleet};
-use crate::workflow::roots::built;
+use crate::workflow::declared_clusters::DeclaredClusters;
+use crate::workflow::recovery::{load_fleet, read_committed_config};
+use crate::workflow::roots::build_deployed_root;
 use crate::workflow::{BuildOptions, RepositoryOptions};
 
 pub(super) struct GitState {
-    pub(super) declared: Known,
+    pub(super) declared: DeclaredClusters,
     pub(super) fleet: Fleet,
     pub(super) sources: SecretSources,
     /// A message for each folder that cannot be read, and so may hold more clusters.
@@ -26,26 +26,26 @@ pub(super) struct GitState {
 
 impl GitState {
     pub(super) fn read(options: &RepositoryOptions) -> anyhow::Result<Self> {
-        let declared = Known::read(&options.path, options.base.as_deref())?;
+        let declared = DeclaredClusters::read(&options.path, options.base.as_deref())?;
         let repository = Repository::open(&options.path)?;
         let tree = repository.tree(&repository.base(options.base.as_deref())?.commit)?;
         let paths = tree.walk()?;
-        let surveyed = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let deployed = surveyed.deployed()?;
+        let surveyed = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let deployed = surveyed.deployed_roots()?;
         let inventory = surveyed.inventory(&[])?;
 
         let broken =
             declared.unread.iter().map(|(root, error)| format!("`{root}` cannot be read: {}", error.root_cause()));
-        let skipped = inventory.survey.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
-        let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.fact.clone())).collect();
+        let skipped = inventory.discovery.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
+        let unread: Vec<String> = broken.chain(skipped.map(|finding| finding.message.clone())).collect();
 
-        let config = config_in(&tree)?.unwrap_or_default();
+        let config = read_committed_config(&tree)?.unwrap_or_default();
         let ids = declared.clusters.iter().map(|cluster| &cluster.id);
         let contexts = ids.filter_map(|id| Some((id.clone(), config.context(id)?.to_owned()))).collect();
 
         let builder = BuildOptions::default().create_builder();
         let build = |root: &Root| {
-            let applied = built(&tree, root, &builder).ok()?.applied(root);
+            let applied = build_deployed_root(&tree, root, &builder).ok()?.with_flux_changes(root);
             Some(applied.objects.into_iter().map(|built| built.object).collect())
         };
         let sources = SecretSources::read(&SecretTree {

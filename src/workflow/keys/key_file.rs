@@ -14,9 +14,9 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use jiff::civil::Date;
 use secrecy::{ExposeSecret as _, SecretString};
 
-use crate::failure::{outside, refused};
+use crate::failure::{external, refused};
 use crate::git::Repository;
-use crate::s3::Keys;
+use crate::s3::S3Credentials;
 use crate::suggestion::{Hint, placeholder, quoted};
 use crate::workflow::files;
 
@@ -29,11 +29,11 @@ const MAX_FILE_BYTES: u64 = 4 << 20;
 ///
 /// # Errors
 /// Refuses a file without a key.
-pub(super) fn read(path: &Path) -> anyhow::Result<Option<Keys>> {
+pub(super) fn read(path: &Path) -> anyhow::Result<Option<S3Credentials>> {
     match path.symlink_metadata() {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Ok(metadata) if metadata.is_file() && metadata.len() == 0 => Ok(None),
-        _ => files::keys(path).map(Some),
+        _ => files::read_keys(path).map(Some),
     }
 }
 
@@ -56,7 +56,7 @@ pub(super) fn recorded_old_keys(path: &Path) -> Vec<SecretString> {
 }
 
 /// Returns whether leeward generated the key.
-pub(super) fn is_generated(keys: &Keys) -> bool {
+pub(super) fn is_generated(keys: &S3Credentials) -> bool {
     keys.access.expose_secret().starts_with(GENERATED_KEY_PREFIX)
 }
 
@@ -74,7 +74,7 @@ pub(super) fn read_expiry(path: &Path) -> Option<Date> {
 /// # Errors
 /// Refuses a file that names none.
 pub(super) fn read_old_keys(path: &Path) -> anyhow::Result<Vec<SecretString>> {
-    let text = files::text(path, MAX_FILE_BYTES, Hint::flag("--credentials", placeholder("FILE")))
+    let text = files::read_text(path, MAX_FILE_BYTES, Hint::flag("--credentials", placeholder("FILE")))
         .with_context(|| format!("failed to read credentials `{}`", path.display()))?;
     let old: Vec<SecretString> = text.lines().filter_map(parse_old_key).collect();
     if old.is_empty() {
@@ -100,8 +100,8 @@ fn parse_old_key(line: &str) -> Option<SecretString> {
 ///
 /// # Errors
 /// Refuses a path that Git could commit.
-pub(super) fn generate(path: &Path, old: &[SecretString], expiry: Option<Date>) -> anyhow::Result<Keys> {
-    if let Some(work_tree) = Repository::taking(path) {
+pub(super) fn generate(path: &Path, old: &[SecretString], expiry: Option<Date>) -> anyhow::Result<S3Credentials> {
+    if let Some(work_tree) = Repository::work_tree_that_would_add(path) {
         let name = path.file_name().unwrap_or_default();
         let safe_path = work_tree.parent().unwrap_or(&work_tree).join(name);
         let message = format!("`{}` lies in a Git work tree, where its key could be committed", path.display());
@@ -109,7 +109,7 @@ pub(super) fn generate(path: &Path, old: &[SecretString], expiry: Option<Date>) 
     }
     // MinIO accepts up to 20 characters for an access key and 40 for a secret key.
     let mut random = [0; 38];
-    getrandom::fill(&mut random).map_err(|error| outside(format!("no random bytes: {error}")))?;
+    getrandom::fill(&mut random).map_err(|error| external(format!("no random bytes: {error}")))?;
     let (access_bytes, secret_bytes) = random.split_at(8);
     let hex = access_bytes.iter().map(|byte| format!("{byte:02x}")).collect::<Vec<_>>().concat();
 
@@ -122,7 +122,7 @@ pub(super) fn generate(path: &Path, old: &[SecretString], expiry: Option<Date>) 
     let text = lines.concat();
 
     create_private_file(path, &text).with_context(|| format!("failed to write `{}`", path.display()))?;
-    Keys::of_file(&text, None, format!("of file `{}`", path.display())).map_err(Into::into)
+    S3Credentials::from_file(&text, None, format!("of file `{}`", path.display())).map_err(Into::into)
 }
 
 /// Creates a file that only its owner can read. Replaces only an empty file, and leaves no partial one after an error.

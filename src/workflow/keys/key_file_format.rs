@@ -7,11 +7,11 @@ use std::path::Path;
 
 use secrecy::ExposeSecret as _;
 
-use crate::publish::FIELDS;
-use crate::s3::Keys;
+use crate::publish::KEY_FIELDS;
+use crate::s3::S3Credentials;
 
 /// Checks that the printed commands would store exactly `keys`. The error says what to change in the file.
-pub(super) fn check(file: &Path, keys: &Keys) -> Result<(), String> {
+pub(super) fn check(file: &Path, keys: &S3Credentials) -> Result<(), String> {
     // A pipe is empty when it is read again, and `/dev/stdin` is another file for each process.
     if !file.canonicalize().is_ok_and(|path| path.is_file() && path.to_str().is_some() && !path.starts_with("/dev/fd"))
     {
@@ -20,7 +20,7 @@ pub(super) fn check(file: &Path, keys: &Keys) -> Result<(), String> {
     let text = std::fs::read_to_string(file).ok().filter(|text| !text.contains(['\0', '\u{feff}']));
     let text = text.ok_or("save it as UTF-8 without a byte order mark")?;
 
-    for (field, value) in FIELDS.into_iter().zip([Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]) {
+    for (field, value) in KEY_FIELDS.into_iter().zip([Some(&keys.access), Some(&keys.secret), keys.token.as_ref()]) {
         let Some(value) = value else { continue };
         let value = value.expose_secret();
 

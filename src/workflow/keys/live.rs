@@ -10,10 +10,10 @@ use super::KeyRequest;
 use super::git_state::GitState;
 use super::scope::{KeyScope, ScopedCluster};
 use crate::failure::{Failure, refused};
-use crate::kubernetes::{Access, Cluster as KubeClient, How, Wanted};
-use crate::model::backup::{Backup, Storage};
+use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::ClusterId;
-use crate::model::live::{Reading, Trouble};
+use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::suggestion::{Hint, placeholder};
@@ -27,13 +27,13 @@ const DEADLINE: Duration = Duration::from_mins(1);
 pub(super) struct DeployedCluster {
     pub(super) client: Rc<KubeClient>,
     pub(super) state: ClusterState,
-    pub(super) spec: Backup,
+    pub(super) spec: BackupSpec,
     /// All Backups of the namespace: those of other and of deleted clusters can name the same Secret.
     pub(super) backups: Vec<BackupObject>,
     /// The names of the Secrets that get the new key.
     pub(super) rotated_secrets: BTreeSet<String>,
     /// The existing Secrets that storages and Backups name.
-    pub(super) secrets: BTreeMap<String, Result<Value, Trouble>>,
+    pub(super) secrets: BTreeMap<String, Result<Value, RequestError>>,
 }
 
 #[derive(Default)]
@@ -161,7 +161,7 @@ impl ClusterReader<'_> {
     }
 
     /// Returns the API servers that may run a cluster. The current context counts only with `--kubeconfig`.
-    fn list_accesses(&self, id: &ClusterId) -> Vec<Access> {
+    fn list_accesses(&self, id: &ClusterId) -> Vec<KubeOptions> {
         let contexts = if self.request.contexts.is_empty() {
             vec![None]
         } else {
@@ -171,13 +171,13 @@ impl ClusterReader<'_> {
         let mut seen = BTreeSet::new();
         contexts
             .into_iter()
-            .map(|context| Access::named(context, self.request.kubeconfig.as_ref(), DEADLINE))
+            .map(|context| KubeOptions::new(context, self.request.kubeconfig.as_ref(), DEADLINE))
             .map(|flags| access_for(self.git.fleet.config(), id, &flags))
-            .filter(|access| access.is_named() && seen.insert(access.context.clone()))
+            .filter(|access| access.is_explicit() && seen.insert(access.context.clone()))
             .collect()
     }
 
-    fn connect(&mut self, access: &Access) -> anyhow::Result<Rc<KubeClient>> {
+    fn connect(&mut self, access: &KubeOptions) -> anyhow::Result<Rc<KubeClient>> {
         if !self.clients.contains_key(&access.context) {
             self.clients.insert(access.context.clone(), Rc::new(KubeClient::connect(access)?));
         }
@@ -193,14 +193,17 @@ impl DeployedCluster {
             storage_secrets.chain(backup_secrets).chain(self.rotated_secrets.iter().map(String::as_str)).collect();
 
         let namespace = self.state.meta.namespace.as_str();
-        let request = |name| Wanted { id: ObjectId::namespaced("", "v1", "Secret", namespace, name), how: How::Whole };
-        let requests: Vec<Wanted> = names.into_iter().filter(|name| !name.is_empty()).map(request).collect();
+        let request = |name| ReadRequest {
+            id: ObjectId::namespaced("", "v1", "Secret", namespace, name),
+            detail: ReadDetail::Whole,
+        };
+        let requests: Vec<ReadRequest> = names.into_iter().filter(|name| !name.is_empty()).map(request).collect();
 
         for (id, reading) in self.client.read(&requests) {
             let secret = match reading {
-                Reading::Found(secret) => Ok(secret),
-                Reading::Unread(error) => Err(error),
-                Reading::Absent(_) => continue,
+                ReadResult::Found(secret) => Ok(secret),
+                ReadResult::Unread(error) => Err(error),
+                ReadResult::Absent(_) => continue,
             };
             self.secrets.insert(id.name, secret);
         }

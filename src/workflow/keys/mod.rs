@@ -27,10 +27,10 @@ mod warnings;
 
 use jiff::Timestamp;
 
-use crate::failure::{Failure, outside, refused};
-use crate::model::live::{Reason, Trouble};
+use crate::failure::{Failure, external, refused};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::report::KeyReport;
-use crate::s3::{Admin, Keys};
+use crate::s3::{MinioAdmin, S3Credentials};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::files;
 use extra_folders::ExtraFolders;
@@ -53,15 +53,15 @@ struct KeyContext<'a> {
     extra_folders: ExtraFolders,
     /// Empty unless the request asks for the current keys.
     current: CurrentKeys,
-    admin_keys: Option<Keys>,
+    admin_keys: Option<S3Credentials>,
     now: Timestamp,
 }
 
 pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOutcome> {
     let (scope, git) = selection::resolve_scope(request)?;
     let admin_keys = match &request.admin_key_file {
-        Some(file) => Some(files::keys(file)?),
-        None => files::keys_of_minio(),
+        Some(file) => Some(files::read_keys(file)?),
+        None => files::minio_root_keys_from_environment(),
     };
     let new_key = key_file::read(&request.key_file)?;
 
@@ -88,26 +88,26 @@ pub(crate) fn run(request: &KeyRequest, now: Timestamp) -> anyhow::Result<KeyOut
 
 impl KeyContext<'_> {
     /// Connects to MinIO's admin API. Fails for other S3 servers.
-    fn connect_admin(&self) -> Result<Admin<'_>, Trouble> {
+    fn connect_admin(&self) -> Result<MinioAdmin<'_>, RequestError> {
         let Some(keys) = &self.admin_keys else {
-            return Err(Trouble::new(Reason::NotAsked, "no admin credentials were given")
+            return Err(RequestError::new(ErrorReason::NotAsked, "no admin credentials were given")
                 .hint(Hint::flag("--admin-credentials", placeholder("FILE"))));
         };
-        Admin::of(&self.scope.locations[0], keys, self.request.timeout, self.now)
+        MinioAdmin::connect(&self.scope.locations[0], keys, self.request.timeout, self.now)
     }
 
     /// Converts an error of the storage server into a failure with advice.
-    fn storage_failure(&self, error: Trouble) -> Failure {
+    fn storage_failure(&self, error: RequestError) -> Failure {
         let file = self.request.key_file.display();
         match error.reason {
             // The server has no admin API that leeward supports.
-            Reason::NotModelled => {
+            ErrorReason::NotModelled => {
                 let hint =
                     format!("make a key there, and write AWS_ACCESS_KEY_ID=… and AWS_SECRET_ACCESS_KEY=… into {file}");
-                refused(format!("`{}`: {}", self.scope.name, error.fact)).hint(hint)
+                refused(format!("`{}`: {}", self.scope.name, error.message)).hint(hint)
             }
-            Reason::Conflict => refused(error.fact).hint(SuggestedCommand::program("rm").operand(file)),
-            _ => Failure { hint: error.hint, ..outside(error.fact) },
+            ErrorReason::Conflict => refused(error.message).hint(SuggestedCommand::program("rm").operand(file)),
+            _ => Failure { hint: error.hint, ..external(error.message) },
         }
     }
 

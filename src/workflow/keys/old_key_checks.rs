@@ -14,11 +14,11 @@ use super::live::DeployedCluster;
 use super::scope::ScopedCluster;
 use super::secrets::{contains_key, has_altered_key};
 use crate::discovery::SecretLookup;
-use crate::failure::{Failure, outside, refused};
-use crate::kubernetes::Listing;
-use crate::model::live::Trouble;
+use crate::failure::{Failure, external, refused};
+use crate::kubernetes::ListRequest;
+use crate::model::live::RequestError;
 use crate::model::observed::PodState;
-use crate::s3::Keys;
+use crate::s3::S3Credentials;
 use crate::suggestion::{Arguments, Subcommand, SuggestedCommand};
 
 /// The container that collects binlogs.
@@ -29,7 +29,11 @@ impl KeyContext<'_> {
     ///
     /// # Errors
     /// Refuses if a Secret, an unfinished Backup or the binlog collector has the old key, or may have it.
-    pub(super) fn check_clusters(&self, old_keys: &[SecretString], new_key: &Keys) -> Result<Vec<String>, Failure> {
+    pub(super) fn check_clusters(
+        &self,
+        old_keys: &[SecretString],
+        new_key: &S3Credentials,
+    ) -> Result<Vec<String>, Failure> {
         if let Some(reason) = self.scope.unchecked.first() {
             let failure = refused(format!("a cluster that Git has may still use the old key: {reason}"));
             return Err(failure.hint("check that cluster yourself, and disable the key with mc"));
@@ -38,8 +42,8 @@ impl KeyContext<'_> {
         let mut checked = Vec::new();
         for ScopedCluster { cluster, name: cluster_name, .. } in &self.scope.clusters {
             if let Some(reason) = self.live.unread.get(&cluster.id) {
-                let message = format!("{cluster_name} may still use the old key: {}", reason.fact);
-                return Err(Failure { fact: message, ..reason.clone() });
+                let message = format!("{cluster_name} may still use the old key: {}", reason.message);
+                return Err(Failure { message, ..reason.clone() });
             }
 
             for live in self.live.found.get(&cluster.id).into_iter().flatten() {
@@ -69,12 +73,12 @@ impl KeyContext<'_> {
         &self,
         cluster: &DeployedCluster,
         old_keys: &[SecretString],
-        new_key: &Keys,
+        new_key: &S3Credentials,
     ) -> Result<(), Failure> {
         let namespace = &cluster.state.meta.namespace;
         for (name, secret) in &cluster.secrets {
             let secret = secret.as_ref().map_err(|error| {
-                let message = format!("a Secret in `{namespace}` may still have the old key: {}", error.fact);
+                let message = format!("a Secret in `{namespace}` may still have the old key: {}", error.message);
                 Failure { hint: error.hint.clone(), ..refused(message) }
             })?;
 
@@ -97,7 +101,8 @@ impl KeyContext<'_> {
     }
 
     fn check_backups(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
-        let running = cluster.backups.iter().find(|backup| !backup.state.is_over() && backup.meta.deleted.is_none());
+        let running =
+            cluster.backups.iter().find(|backup| !backup.state.is_finished() && backup.meta.deleted.is_none());
         let Some(backup) = running else { return Ok(()) };
         let meta = &cluster.state.meta;
 
@@ -112,20 +117,21 @@ impl KeyContext<'_> {
 
     /// Refuses while the binlog collector is older than its Secret, which it reads only at its start.
     fn check_collector(&self, cluster: &DeployedCluster) -> Result<(), Failure> {
-        let secret_name = cluster.spec.pitr_on().and_then(|name| cluster.spec.storages.get(name)?.credentials_secret());
+        let secret_name =
+            cluster.spec.active_pitr_storage().and_then(|name| cluster.spec.storages.get(name)?.credentials_secret());
         let Some(Ok(secret)) = secret_name.and_then(|name| cluster.secrets.get(name)) else { return Ok(()) };
         let namespace = &cluster.state.meta.namespace;
         let name = &cluster.state.meta.name;
 
         let selector = Some(format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}"));
-        let listing = Listing { selector, ..Listing::within("", "v1", "Pod", namespace) };
+        let listing = ListRequest { label_selector: selector, ..ListRequest::in_namespace("", "v1", "Pod", namespace) };
         let pods = cluster
             .client
             .list(&listing)
-            .map_err(|error: Trouble| Failure { hint: error.hint, ..outside(error.fact) })?;
+            .map_err(|error: RequestError| Failure { hint: error.hint, ..external(error.message) })?;
 
         let secret_changed_at = last_modified(secret);
-        let is_outdated = pods.iter().flat_map(|pod| PodState::read(pod).containers).any(|container| {
+        let is_outdated = pods.iter().flat_map(|pod| PodState::from_value(pod).containers).any(|container| {
             container.name == COLLECTOR_CONTAINER && container.is_running && container.started_at < secret_changed_at
         });
         if !is_outdated {

@@ -4,15 +4,15 @@
 use crate::builder::Builder;
 use crate::discovery::{Inventory, Root};
 use crate::kustomize::files::Files;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
-use crate::workflow::roots::clusters_of;
+use crate::workflow::roots::load_root_clusters;
 
 pub(super) struct OtherCluster {
     pub(super) description: String,
     /// The backup settings, if they can be read.
-    pub(super) backup: Option<Backup>,
+    pub(super) backup: Option<BackupSpec>,
     /// Whether an input that leeward cannot read, such as Helm values in a Secret, may change `backup`.
     pub(super) has_unread_input: bool,
     pub(super) reach: SecretReach,
@@ -37,7 +37,8 @@ impl SecretReach {
 
 pub(super) fn find_other_clusters(files: &dyn Files, inventory: &Inventory, builder: &Builder) -> Vec<OtherCluster> {
     let mut other_clusters = Vec::new();
-    let mut add_root = |root: &Root, reach: fn(&Cluster) -> SecretReach| match clusters_of(files, root, builder) {
+    let mut add_root = |root: &Root, reach: fn(&Cluster) -> SecretReach| match load_root_clusters(files, root, builder)
+    {
         Ok(clusters) => other_clusters.extend(clusters.into_iter().map(|cluster| OtherCluster {
             description: format!("`{}`", cluster.id),
             reach: reach(&cluster),
@@ -55,7 +56,7 @@ pub(super) fn find_other_clusters(files: &dyn Files, inventory: &Inventory, buil
     for root in &inventory.unowned {
         add_root(root, |cluster| SecretReach::Namespace(cluster.id.namespace.clone()));
     }
-    for root in &inventory.survey.roots {
+    for root in &inventory.discovery.roots {
         for owner in &root.other_owners {
             let installed = Root { owner: Some(owner.clone()), other_owners: Vec::new(), ..root.clone() };
             add_root(&installed, |cluster| SecretReach::Root(cluster.id.root.clone()));

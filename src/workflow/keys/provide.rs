@@ -9,17 +9,21 @@ use jiff::tz::TimeZone;
 use super::access_test::{MISSING_BUCKET, list_locations};
 use super::git_state::GitState;
 use super::{KeyContext, KeyOutcome, key_file, key_file_format, secrets};
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::git::Repository;
-use crate::model::live::{Reason, Trouble};
-use crate::s3::{Admin, Keys, policy};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::s3::{MinioAdmin, S3Credentials, backup_policy};
 use crate::suggestion::{Hint, placeholder};
 
 /// The S3 error code for an unknown access key.
 const UNKNOWN_KEY: &str = "InvalidAccessKeyId";
 
 impl KeyContext<'_> {
-    pub(super) fn provide_key(&self, existing_key: Option<Keys>, git: Option<&GitState>) -> anyhow::Result<KeyOutcome> {
+    pub(super) fn provide_key(
+        &self,
+        existing_key: Option<S3Credentials>,
+        git: Option<&GitState>,
+    ) -> anyhow::Result<KeyOutcome> {
         let path = &self.request.key_file;
         let mut is_created = existing_key.is_none();
         let keys = match existing_key {
@@ -32,7 +36,7 @@ impl KeyContext<'_> {
         for reason in self.scope.unchecked.iter().chain(&self.extra_folders.untestable) {
             notes.push(format!("the key may miss a folder: {reason}"));
         }
-        if Repository::taking(path).is_some() {
+        if Repository::work_tree_that_would_add(path).is_some() {
             notes.push(format!("git does not ignore `{}`: its key could be committed", path.display()));
         }
 
@@ -73,7 +77,7 @@ impl KeyContext<'_> {
     }
 
     /// Adds the access keys that `--read-secrets` found to the key file. The error is a note for the user.
-    fn record_old_keys(&self, new_key: &Keys) -> Result<(), String> {
+    fn record_old_keys(&self, new_key: &S3Credentials) -> Result<(), String> {
         let path = &self.request.key_file;
         let recorded = key_file::recorded_old_keys(path);
         let is_known = |key| recorded.iter().chain([&new_key.access]).any(|known| secrets::is_same_key(known, key));
@@ -93,7 +97,7 @@ impl KeyContext<'_> {
     /// Generates a key, writes it to the key file and registers it on the server.
     ///
     /// The file is removed again only if it is certain that the server has not accepted the key.
-    fn create_key(&self) -> anyhow::Result<Keys> {
+    fn create_key(&self) -> anyhow::Result<S3Credentials> {
         let path = &self.request.key_file;
         if self.admin_keys.is_none() {
             let message =
@@ -107,27 +111,27 @@ impl KeyContext<'_> {
         let expiry = lifetime.map(|lifetime| (self.now + lifetime).to_zoned(TimeZone::UTC).date());
         let keys = key_file::generate(path, &self.current.keys, expiry)?;
         self.register_key(&keys).map_err(|error| {
-            if matches!(error.reason, Reason::Forbidden | Reason::Rejected | Reason::NotAsked) {
+            if matches!(error.reason, ErrorReason::Forbidden | ErrorReason::Rejected | ErrorReason::NotAsked) {
                 drop(std::fs::remove_file(path));
                 return self.storage_failure(error);
             }
-            let message = format!("{}; the storage may have the key of `{}`", error.fact, path.display());
-            outside(message).hint(self.provide_command())
+            let message = format!("{}; the storage may have the key of `{}`", error.message, path.display());
+            external(message).hint(self.provide_command())
         })?;
         Ok(keys)
     }
 
     /// Registers a key on the server, with a policy for the folders that it needs.
-    fn register_key(&self, keys: &Keys) -> Result<(), Trouble> {
+    fn register_key(&self, keys: &S3Credentials) -> Result<(), RequestError> {
         // The key works until the end of its expiry date.
         let next_day = key_file::read_expiry(&self.request.key_file).and_then(|day| day.tomorrow().ok());
         let expires_at = next_day.and_then(|day| day.to_zoned(TimeZone::UTC).ok()).map(|start| start.timestamp());
-        self.connect_admin()?.create(keys, &policy(&list_locations(&self.list_folders()), false), expires_at)
+        self.connect_admin()?.create_key(keys, &backup_policy(&list_locations(&self.list_folders()), false), expires_at)
     }
 
-    fn create_buckets(&self, admin_keys: &Keys) -> Result<(), Failure> {
+    fn create_buckets(&self, admin_keys: &S3Credentials) -> Result<(), Failure> {
         for location in &self.scope.locations {
-            Admin::of(location, admin_keys, self.request.timeout, self.now)
+            MinioAdmin::connect(location, admin_keys, self.request.timeout, self.now)
                 .and_then(|admin| admin.make_bucket())
                 .map_err(|error| self.storage_failure(error))?;
         }

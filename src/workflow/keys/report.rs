@@ -3,12 +3,12 @@
 use super::access_test::FolderTest;
 use super::scope::ScopedCluster;
 use super::{KeyContext, KeyStorage, key_file};
-use crate::report::{KeyCall, KeyPlace, KeyReport};
+use crate::report::{KeyCall, KeyFolder, KeyReport};
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 
 impl KeyContext<'_> {
     pub(super) fn build_report(&self, is_created: bool, tests: &[FolderTest]) -> KeyReport {
-        let folders: Vec<KeyPlace> = tests.iter().map(report_folder).collect();
+        let folders: Vec<KeyFolder> = tests.iter().map(report_folder).collect();
         let works = KeyReport::verdict(&folders);
 
         KeyReport {
@@ -64,12 +64,12 @@ impl KeyContext<'_> {
     }
 }
 
-fn report_folder(test: &FolderTest) -> KeyPlace {
+fn report_folder(test: &FolderTest) -> KeyFolder {
     let location = &test.folder.location;
-    KeyPlace {
+    KeyFolder {
         path: location.path(),
-        calls: test.result.calls.iter().map(|call| KeyCall::new(call.operation, call.answer.clone())).collect(),
-        is_wider: test.result.is_wider,
-        left: test.result.left.as_ref().map(|key| format!("{}/{key}", location.bucket)),
+        calls: test.result.operations.iter().map(|call| KeyCall::new(call.operation, call.result.clone())).collect(),
+        is_wider: test.result.has_wider_access,
+        left: test.result.leftover_key.as_ref().map(|key| format!("{}/{key}", location.bucket)),
     }
 }

@@ -5,9 +5,9 @@ use secrecy::SecretString;
 
 use super::git_state::GitState;
 use super::{KeyContext, key_file, secrets};
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::report::KeyReport;
-use crate::s3::{Account, Keys, is_refused};
+use crate::s3::{Account, S3Credentials, is_access_key_rejected};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 const USER_DISABLED_WARNING: &str = "the old key was a MinIO user, and the whole user is disabled, for every bucket. Other programs that \
@@ -18,7 +18,7 @@ impl KeyContext<'_> {
     ///
     /// # Errors
     /// Refuses while something may still use one of them.
-    pub(super) fn revoke(&self, new_key: Option<Keys>, git: Option<&GitState>) -> anyhow::Result<KeyReport> {
+    pub(super) fn revoke(&self, new_key: Option<S3Credentials>, git: Option<&GitState>) -> anyhow::Result<KeyReport> {
         let path = &self.request.key_file;
         let old_keys = key_file::read_old_keys(path)?;
         let new_key = new_key.ok_or_else(|| refused(format!("`{}` is empty", path.display())))?;
@@ -41,7 +41,9 @@ impl KeyContext<'_> {
                 .and_then(|admin| admin.disable(key, &account))
                 .map_err(|error| self.storage_failure(error))?;
             if !self.is_disabled(key)? {
-                return Err(outside("the storage still takes the old key, although it said that it is disabled").into());
+                return Err(
+                    external("the storage still takes the old key, although it said that it is disabled").into()
+                );
             }
 
             report.operation = "revoked";
@@ -55,7 +57,7 @@ impl KeyContext<'_> {
     }
 
     /// Tests the new key, and refuses unless it works wherever the old one is needed.
-    fn require_working(&self, new_key: &Keys) -> anyhow::Result<KeyReport> {
+    fn require_working(&self, new_key: &S3Credentials) -> anyhow::Result<KeyReport> {
         if let Some(reason) = self.extra_folders.untestable.first() {
             return Err(
                 refused(format!("the new key cannot be tested in every folder of the old one: {reason}")).into()
@@ -82,7 +84,7 @@ impl KeyContext<'_> {
     fn find_accounts<'k>(
         &self,
         old_keys: &'k [SecretString],
-        new_key: &Keys,
+        new_key: &S3Credentials,
     ) -> Result<Vec<(&'k SecretString, Account)>, Failure> {
         let mut accounts = Vec::new();
         for key in old_keys {
@@ -114,7 +116,7 @@ impl KeyContext<'_> {
     }
 
     fn is_disabled(&self, key: &SecretString) -> Result<bool, Failure> {
-        is_refused(&self.scope.locations[0], key, self.request.timeout, self.now)
+        is_access_key_rejected(&self.scope.locations[0], key, self.request.timeout, self.now)
             .map_err(|error| self.storage_failure(error))
     }
 }

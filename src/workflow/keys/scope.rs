@@ -9,17 +9,17 @@ use super::git_state::GitState;
 use super::other_clusters::{OtherCluster, SecretReach};
 use super::sharing::{self, SecretRef};
 use crate::failure::{Failure, refused};
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::target::S3Target;
-use crate::s3::{Place, Unasked};
+use crate::s3::{S3Location, UnsupportedStorage};
 
 #[derive(Default)]
 pub(super) struct KeyScope {
     /// The name of the storage or the target.
     pub(super) name: String,
     /// The folders of the storages. There is at least one, and all are on the same server.
-    pub(super) locations: Vec<Place>,
+    pub(super) locations: Vec<S3Location>,
     pub(super) clusters: Vec<ScopedCluster>,
     /// A message for each Git folder or cluster that may use the key and cannot be checked.
     pub(super) unchecked: Vec<String>,
@@ -44,7 +44,7 @@ pub(super) struct ScopedCluster {
 impl ScopedCluster {
     /// Returns whether the cluster's binlog collector uses the key.
     pub(super) fn has_collector(&self) -> bool {
-        self.storages.iter().any(|storage| self.cluster.backup.pitr_on() == Some(storage.name.as_str()))
+        self.storages.iter().any(|storage| self.cluster.backup.active_pitr_storage() == Some(storage.name.as_str()))
     }
 }
 
@@ -69,7 +69,7 @@ impl KeyScope {
                     "storage `{}` of {} would get the key too, but it is on {}, where the key was not tested: \
                      give it a Secret of its own",
                     reader.storage.name,
-                    git.declared.shown(&reader.cluster.id),
+                    git.declared.display_name(&reader.cluster.id),
                     reader.storage.endpoint()
                 )
             });
@@ -81,7 +81,7 @@ impl KeyScope {
 
                 let position = *positions.entry(&reader.cluster.id).or_insert(self.clusters.len());
                 if position == self.clusters.len() {
-                    let name = git.declared.shown(&reader.cluster.id);
+                    let name = git.declared.display_name(&reader.cluster.id);
                     self.added_clusters.push(name.clone());
                     self.clusters.push(ScopedCluster { cluster: reader.cluster.clone(), name, storages: Vec::new() });
                 }
@@ -122,13 +122,13 @@ impl KeyScope {
             if self.secrets().any(|(cluster, name)| secret == Some(name) && other.reach.includes(cluster)) {
                 match storage_locations(storage, backup) {
                     Ok(locations) => locations.into_iter().for_each(|location| self.add_location(location)),
-                    Err(failure) => self.unchecked.push(format!("{name}: {}", failure.fact)),
+                    Err(failure) => self.unchecked.push(format!("{name}: {}", failure.message)),
                 }
             }
         }
     }
 
-    pub(super) fn add_location(&mut self, location: Place) {
+    pub(super) fn add_location(&mut self, location: S3Location) {
         if !self.locations.contains(&location) {
             self.locations.push(location);
         }
@@ -137,9 +137,9 @@ impl KeyScope {
 
 /// Returns the folders to which a storage writes. There can be two, because the binlog collector ignores `s3.prefix`
 /// (docs/operator.md 12.1).
-pub(super) fn storage_locations(storage: &Storage, backup: &Backup) -> Result<Vec<Place>, Failure> {
+pub(super) fn storage_locations(storage: &Storage, backup: &BackupSpec) -> Result<Vec<S3Location>, Failure> {
     let mut locations = vec![backup_location(storage)?];
-    if backup.pitr.storage.as_ref() == Some(&storage.name) && storage.text("prefix").is_some() {
+    if backup.pitr.storage.as_ref() == Some(&storage.name) && storage.string_field("prefix").is_some() {
         let mut without_prefix = storage.clone();
         without_prefix.value["s3"]["prefix"] = "".into();
         locations.push(backup_location(&without_prefix)?);
@@ -148,12 +148,12 @@ pub(super) fn storage_locations(storage: &Storage, backup: &Backup) -> Result<Ve
 }
 
 /// Returns the folder of a storage's full backups.
-pub(super) fn backup_location(storage: &Storage) -> Result<Place, Failure> {
-    Place::of(storage).map_err(|error| match error {
-        Unasked::Kind(kind) => {
+pub(super) fn backup_location(storage: &Storage) -> Result<S3Location, Failure> {
+    S3Location::from_storage(storage).map_err(|error| match error {
+        UnsupportedStorage::Kind(kind) => {
             refused(format!("storage `{}` is of type `{}`: only S3 has such keys", storage.name, kind.escape_debug()))
         }
-        Unasked::Setting(reason) => refused(format!("storage `{}`: {reason}", storage.name)),
+        UnsupportedStorage::Setting(reason) => refused(format!("storage `{}`: {reason}", storage.name)),
     })
 }
 
@@ -161,5 +161,5 @@ pub(super) fn backup_location(storage: &Storage) -> Result<Place, Failure> {
 pub(super) fn target_storage(name: &str, target: &S3Target, folder: &str) -> Storage {
     let parts: Vec<&str> =
         [&target.bucket, &target.prefix, folder].into_iter().filter(|part| !part.is_empty()).collect();
-    Storage { name: name.to_owned(), value: target.entry(&parts.join("/")) }
+    Storage { name: name.to_owned(), value: target.storage_entry(&parts.join("/")) }
 }

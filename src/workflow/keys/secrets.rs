@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::key_file::OLD_KEY_VARIABLE;
 use super::live::LiveClusters;
-use crate::s3::Keys;
+use crate::s3::S3Credentials;
 
 /// The access keys in the Secrets that get the new key.
 #[derive(Default)]
@@ -21,7 +21,7 @@ impl CurrentKeys {
     pub(super) fn collect(live: &LiveClusters) -> Self {
         let mut current = Self::default();
         for (id, reason) in &live.unread {
-            current.notes.push(format!("the old key of {id} is not known: {}", reason.fact));
+            current.notes.push(format!("the old key of {id} is not known: {}", reason.message));
         }
 
         for (id, clusters) in &live.found {
@@ -29,10 +29,10 @@ impl CurrentKeys {
                 .iter()
                 .flat_map(|cluster| cluster.rotated_secrets.iter().filter_map(|name| cluster.secrets.get(name)))
             {
-                match secret.as_ref().map(|secret| Keys::of_secret(secret, "")) {
+                match secret.as_ref().map(|secret| S3Credentials::from_secret(secret, "")) {
                     Ok(Ok(keys)) => current.add(keys.access.expose_secret().trim()),
                     Ok(Err(_)) => {}
-                    Err(error) => current.notes.push(format!("the old key of {id} is not known: {}", error.fact)),
+                    Err(error) => current.notes.push(format!("the old key of {id} is not known: {}", error.message)),
                 }
             }
         }
@@ -54,13 +54,13 @@ impl CurrentKeys {
 }
 
 /// Returns whether a Secret has the access key of `tested`, but differs from it in any byte.
-pub(super) fn has_altered_key(secret: &Value, tested: &Keys) -> bool {
-    fn expose(keys: &Keys) -> [Option<&str>; 3] {
+pub(super) fn has_altered_key(secret: &Value, tested: &S3Credentials) -> bool {
+    fn expose(keys: &S3Credentials) -> [Option<&str>; 3] {
         [Some(&keys.access), Some(&keys.secret), keys.token.as_ref()].map(|part| part.map(SecretString::expose_secret))
     }
 
     contains_key(secret, std::slice::from_ref(&tested.access))
-        && !Keys::of_secret(secret, "").is_ok_and(|stored| expose(&stored) == expose(tested))
+        && !S3Credentials::from_secret(secret, "").is_ok_and(|stored| expose(&stored) == expose(tested))
 }
 
 /// Returns whether any entry of a Secret holds one of the access keys.

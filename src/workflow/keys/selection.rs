@@ -6,18 +6,18 @@ use super::git_state::GitState;
 use super::scope::{KeyScope, ScopedCluster, backup_location, storage_locations, target_storage};
 use super::{KeyRequest, KeyStorage};
 use crate::failure::{Failure, refused};
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::location::Endpoint;
-use crate::model::name::nearest;
+use crate::model::name::closest_name;
 use crate::model::target::Target;
-use crate::model::target_entry::WrittenAs;
-use crate::plan::endpoint_of;
-use crate::s3::{Place, Style, Trust};
+use crate::model::target_entry::TargetSyntax;
+use crate::plan::storage_endpoint;
+use crate::s3::{AddressingStyle, S3Location, TlsTrust};
 use crate::suggestion::{ArgumentValue, Arguments, Hint, placeholder};
-use crate::workflow::declared_clusters::Known;
-use crate::workflow::files::certificates;
-use crate::workflow::recovery::{one_cluster, storages_in_use};
+use crate::workflow::declared_clusters::DeclaredClusters;
+use crate::workflow::files::read_ca_file;
+use crate::workflow::recovery::{select_one_cluster, storages_in_use};
 
 /// Returns the scope of the key, and the state of Git. A [`KeyStorage::NewTarget`] needs no repository.
 ///
@@ -34,7 +34,7 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
             (scope_of_target(request, &git.declared, name)?, Some(git))
         }
         KeyStorage::NewTarget { name, url, region } => {
-            let locations = vec![Place::parse(url, region, Trust::Machine)?];
+            let locations = vec![S3Location::parse(url, region, TlsTrust::System)?];
             (KeyScope { name: name.clone(), locations, ..KeyScope::default() }, None)
         }
     };
@@ -51,8 +51,8 @@ pub(super) fn resolve_scope(request: &KeyRequest) -> anyhow::Result<(KeyScope, O
 }
 
 /// Applies the endpoint and the CA with which this machine reaches the server.
-fn apply_connection_settings(request: &KeyRequest, locations: &mut [Place]) -> anyhow::Result<()> {
-    let ca_pem = certificates(request.ca_file.as_deref())?;
+fn apply_connection_settings(request: &KeyRequest, locations: &mut [S3Location]) -> anyhow::Result<()> {
+    let ca_pem = read_ca_file(request.ca_file.as_deref())?;
     let endpoint = request.endpoint.as_deref().map(Endpoint::parse).transpose().map_err(|error| {
         refused(format!("the endpoint {error}")).hint(Hint::flag("--endpoint", placeholder("https://HOST:PORT")))
     })?;
@@ -60,13 +60,13 @@ fn apply_connection_settings(request: &KeyRequest, locations: &mut [Place]) -> a
     for location in locations {
         if let Some(endpoint) = &endpoint {
             location.endpoint = endpoint.clone();
-            location.style = Style::Path;
+            location.style = AddressingStyle::Path;
         }
         if let Some(pem) = &ca_pem {
-            location.trust = Trust::Bundle(pem.clone());
+            location.trust = TlsTrust::Bundle(pem.clone());
         }
-        if location.is_encrypted()
-            && let Trust::Unread { secret, key } = &location.trust
+        if location.uses_tls()
+            && let TlsTrust::UnreadBundle { secret, key } = &location.trust
         {
             let message =
                 format!("the storage's certificates are in key `{key}` of Secret `{secret}`, which was not read");
@@ -77,15 +77,19 @@ fn apply_connection_settings(request: &KeyRequest, locations: &mut [Place]) -> a
 }
 
 /// Returns the clusters that the request names, or all clusters if it names none.
-fn select_clusters<'a>(request: &KeyRequest, declared: &'a Known) -> Result<Vec<&'a Cluster>, Failure> {
+fn select_clusters<'a>(request: &KeyRequest, declared: &'a DeclaredClusters) -> Result<Vec<&'a Cluster>, Failure> {
     if request.clusters.is_empty() {
         return Ok(declared.clusters.iter().collect());
     }
-    request.clusters.iter().map(|name| one_cluster(&declared.clusters, Some(name))).collect()
+    request.clusters.iter().map(|name| select_one_cluster(&declared.clusters, Some(name))).collect()
 }
 
 /// Returns the scope for a storage that the clusters already have.
-fn scope_of_storage(request: &KeyRequest, declared: &Known, name: Option<&String>) -> Result<KeyScope, Failure> {
+fn scope_of_storage(
+    request: &KeyRequest,
+    declared: &DeclaredClusters,
+    name: Option<&String>,
+) -> Result<KeyScope, Failure> {
     let clusters = select_clusters(request, declared)?;
     let name = match (name, storages_in_use(&clusters).as_slice()) {
         (Some(name), _) => name.clone(),
@@ -98,10 +102,12 @@ fn scope_of_storage(request: &KeyRequest, declared: &Known, name: Option<&String
     };
     let has_storage = |cluster: &&&Cluster| cluster.backup.storages.contains_key(&name);
     let Some(first) = clusters.iter().find(has_storage) else { return Err(unknown_storage(&name, &clusters)) };
-    let endpoint = endpoint_of(first, &name);
-    if let Some(other) = clusters.iter().filter(has_storage).find(|cluster| endpoint_of(cluster, &name) != endpoint) {
-        let first_name = declared.shown(&first.id);
-        let other_name = declared.shown(&other.id);
+    let endpoint = storage_endpoint(first, &name);
+    if let Some(other) =
+        clusters.iter().filter(has_storage).find(|cluster| storage_endpoint(cluster, &name) != endpoint)
+    {
+        let first_name = declared.display_name(&first.id);
+        let other_name = declared.display_name(&other.id);
         let message = format!("storage `{name}` of `{first_name}` is on another endpoint than that of `{other_name}`");
         return Err(refused(message).hint(Hint::flag("--cluster", first_name)));
     }
@@ -116,7 +122,7 @@ fn scope_of_storage(request: &KeyRequest, declared: &Known, name: Option<&String
         if !storages.is_empty() {
             scope.clusters.push(ScopedCluster {
                 cluster: cluster.clone(),
-                name: declared.shown(&cluster.id),
+                name: declared.display_name(&cluster.id),
                 storages,
             });
         }
@@ -126,7 +132,7 @@ fn scope_of_storage(request: &KeyRequest, declared: &Known, name: Option<&String
 
 /// Returns the storages on `endpoint` that have the same Secret as the storage `name`. If the cluster has no such
 /// storage, the first one on that endpoint takes its role, preferably one in use.
-fn storages_sharing_key(spec: &Backup, name: &str, endpoint: &str) -> Vec<Storage> {
+fn storages_sharing_key(spec: &BackupSpec, name: &str, endpoint: &str) -> Vec<Storage> {
     let on_endpoint = || spec.storages.values().filter(|storage| storage.endpoint() == endpoint);
     let reference = on_endpoint()
         .find(|storage| storage.name == name)
@@ -138,14 +144,14 @@ fn storages_sharing_key(spec: &Backup, name: &str, endpoint: &str) -> Vec<Storag
 }
 
 /// Returns the scope for a target in `leeward.yaml`.
-fn scope_of_target(request: &KeyRequest, declared: &Known, target_name: &str) -> Result<KeyScope, Failure> {
+fn scope_of_target(request: &KeyRequest, declared: &DeclaredClusters, target_name: &str) -> Result<KeyScope, Failure> {
     let mut scope = KeyScope { name: target_name.to_owned(), ..KeyScope::default() };
     let mut names = Vec::new();
     for cluster in select_clusters(request, declared)? {
         let targets = declared.targets(cluster);
         names.extend(targets.iter().map(|(name, _)| (*name).to_owned()));
         let Some((_, entry)) = targets.iter().find(|(name, _)| *name == target_name) else { continue };
-        let Target::S3(target) = entry.target(target_name, WrittenAs::Fields)? else {
+        let Target::S3(target) = entry.to_target(target_name, TargetSyntax::Fields)? else {
             return Err(refused(format!("target `{target_name}` is not on S3, so it has no key"))
                 .hint(Hint::flag("--to", placeholder("NAME"))));
         };
@@ -154,7 +160,7 @@ fn scope_of_target(request: &KeyRequest, declared: &Known, target_name: &str) ->
         scope.add_location(backup_location(&storage)?);
         scope.clusters.push(ScopedCluster {
             cluster: cluster.clone(),
-            name: declared.shown(&cluster.id),
+            name: declared.display_name(&cluster.id),
             storages: vec![storage],
         });
     }
@@ -165,7 +171,7 @@ fn scope_of_target(request: &KeyRequest, declared: &Known, target_name: &str) ->
     }
     if scope.locations.is_empty() {
         let message = format!("leeward.yaml has no target `{}`", target_name.escape_debug());
-        let flags = match nearest(target_name, names.iter().map(String::as_str)) {
+        let flags = match closest_name(target_name, names.iter().map(String::as_str)) {
             Some(name) => Arguments::new().flag("--to", name),
             None => Arguments::new()
                 .flag("--to", placeholder("NAME"))
@@ -183,5 +189,5 @@ fn unknown_storage(name: &str, clusters: &[&Cluster]) -> Failure {
     names.sort_unstable();
     names.dedup();
     let message = format!("no storage `{}`; the clusters have `{}`", name.escape_debug(), names.join("`, `"));
-    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(nearest(name, names), "NAME")))
+    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(closest_name(name, names), "NAME")))
 }

@@ -7,7 +7,7 @@ use super::scope::ScopedCluster;
 use crate::discovery::SecretLookup;
 use crate::model::backup::Storage;
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::publish::storage_id;
+use crate::publish::source_id;
 
 /// A Secret as one cluster reads it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -70,7 +70,7 @@ impl<'a> SecretReader<'a> {
     fn new(git: &GitState, cluster: &'a Cluster, storage: &'a Storage) -> Option<Self> {
         let name = storage.credentials_secret().filter(|_| storage.kind() == "s3")?;
         let source = match git.sources.find(&cluster.id, name) {
-            SecretLookup::Found(source) => Some(storage_id(&source)),
+            SecretLookup::Found(source) => Some(source_id(&source)),
             SecretLookup::Absent | SecretLookup::Ambiguous(_) => None,
         };
 

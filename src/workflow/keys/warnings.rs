@@ -2,14 +2,16 @@
 
 use super::KeyContext;
 use super::key_file::{self, OLD_KEY_VARIABLE};
-use crate::report::few;
+use crate::report::abbreviate_list;
 
 impl KeyContext<'_> {
     pub(super) fn list_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         if !self.scope.added_clusters.is_empty() {
-            warnings
-                .push(format!("the key is also for {}, because of a shared Secret", few(&self.scope.added_clusters)));
+            warnings.push(format!(
+                "the key is also for {}, because of a shared Secret",
+                abbreviate_list(&self.scope.added_clusters)
+            ));
         }
         for endpoint in &self.extra_folders.other_endpoints {
             warnings.push(format!("Backups on {endpoint} use the same Secret, and the key was not tested there"));
@@ -40,8 +42,8 @@ impl KeyContext<'_> {
 
         Some(format!(
             "the key may miss earlier folders: the Backups of {} were not read ({})",
-            few(&names),
-            reason.fact
+            abbreviate_list(&names),
+            reason.message
         ))
     }
 }

@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use crate::git::Repository;
 use crate::model::finding::Finding;
 use crate::suggestion::{Hint, placeholder};
-use crate::workflow::files::check_unused;
+use crate::workflow::files::check_empty_folder;
 use crate::workflow::forges::is_on_forge;
 use crate::workflow::recovery::{
     ConfigFile, DirectOptions, Proven, RecoveryOutcome, RecoveryRequest, build_report, command_after_merge,
@@ -71,7 +71,7 @@ fn read_uncommitted_config(repository: &Repository) -> anyhow::Result<Option<Con
 }
 
 fn write_files(folder: &Path, proven: &Proven) -> anyhow::Result<()> {
-    check_unused(folder, Hint::flag("--out", placeholder("DIR")))?;
+    check_empty_folder(folder, Hint::flag("--out", placeholder("DIR")))?;
 
     for (path, content) in &proven.changes {
         let Some(content) = content else { continue };

@@ -16,13 +16,13 @@ use crate::failure::{Failure, hint_of, kind_of};
 use crate::git::{Base, Repository};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::finding::Finding;
-use crate::model::live::Live;
+use crate::model::live::LiveData;
 use crate::model::object::PXC_GROUP;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::{ChangedRoot, compare_owners, is_touched, parse_paths, undeployed_files_note};
-use crate::preview::{self, Deployed};
+use crate::preview::{self, RootChange};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
-use crate::workflow::errors::causes;
+use crate::workflow::errors::error_messages;
 
 /// The roots that change, before they are built.
 pub(super) struct DiscoveredChanges<'a> {
@@ -92,17 +92,17 @@ impl<'a> DiscoveredChanges<'a> {
         let mut prefetch = Prefetch::default();
         if previews_all_roots {
             for owner in self.changed_roots.iter().filter_map(|path| self.find_root(path)?.owner.as_ref()) {
-                let empty_root = Deployed {
+                let empty_root = RootChange {
                     path: owner.file.clone(),
                     before: Vec::new(),
                     after: Vec::new(),
                     in_base: true,
                     in_head: true,
                 };
-                prefetch.objects.extend(preview::controllers_wanted(
+                prefetch.objects.extend(preview::controller_objects_to_read(
                     &empty_root,
                     Some(&owner.manifest),
-                    &Live::default(),
+                    &LiveData::default(),
                 ));
             }
         }
@@ -117,7 +117,7 @@ impl<'a> DiscoveredChanges<'a> {
     /// Builds the changed roots of both revisions in parallel.
     pub(super) fn build(self, builder: &Builder) -> anyhow::Result<BuiltChanges> {
         let Self { repository, revisions, base, head, changed_roots, .. } = &self;
-        let base_builder = builder.twin();
+        let base_builder = builder.fork();
         let ((base_builder, base_results), head_results) = run_in_parallel(
             repository,
             |repository| {
@@ -126,13 +126,13 @@ impl<'a> DiscoveredChanges<'a> {
             },
             || head.build(repository, &revisions.head, changed_roots, builder),
         )?;
-        builder.take_in(base_builder);
+        builder.merge_fork(base_builder);
 
         let mut changes = BuiltChanges::default();
         for (path, results) in changed_roots.iter().zip(base_results?.into_iter().zip(head_results?)) {
             match results {
                 (Ok(before), Ok(after)) => {
-                    let built = Deployed {
+                    let built = RootChange {
                         path: path.clone(),
                         before,
                         after,
@@ -156,14 +156,14 @@ impl<'a> DiscoveredChanges<'a> {
 
 impl BuiltChanges {
     fn add_build_error(&mut self, path: &RepoPath, error: &anyhow::Error) {
-        let reason = causes(error).join(": ");
+        let reason = error_messages(error).join(": ");
         let hint = hint_of(error).cloned();
 
         let finding = Finding::warn("root-unbuilt", format!("`{path}` is not previewed: {reason}"));
         self.findings.push(Finding { hint: hint.clone(), ..finding });
         self.failure.get_or_insert(Failure {
             kind: kind_of(error),
-            fact: format!("`{path}` could not be built: {reason}"),
+            message: format!("`{path}` could not be built: {reason}"),
             hint,
         });
     }
@@ -175,7 +175,7 @@ fn run_in_parallel<T: Send, U>(
     background: impl FnOnce(&Repository) -> T + Send,
     foreground: impl FnOnce() -> U,
 ) -> anyhow::Result<(T, U)> {
-    let second_handle = repository.twin()?;
+    let second_handle = repository.reopen_for_thread()?;
     Ok(thread::scope(|scope| {
         let thread = scope.spawn(move || background(&second_handle));
         let foreground_result = foreground();
@@ -186,7 +186,7 @@ fn run_in_parallel<T: Send, U>(
 fn unknown_inputs_warning(path: &RepoPath, error: &anyhow::Error) -> Finding {
     let message = format!(
         "`{path}` may change too, but is not previewed, because leeward cannot tell which files it reads: {}",
-        causes(error).join(": ")
+        error_messages(error).join(": ")
     );
     Finding::warn("root-unsure", message)
 }

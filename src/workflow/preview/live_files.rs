@@ -10,18 +10,18 @@ use anyhow::Context as _;
 use serde_json::Value;
 
 use crate::failure::{Failure, refused};
-use crate::model::live::{Reading, Reason, Trouble};
-use crate::model::object::{Key, Object, ObjectId, PXC_GROUP};
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
+use crate::model::object::{Object, ObjectId, PXC_GROUP, UnversionedKey};
 use crate::model::shell::kubectl_command_for;
 use crate::model::yaml;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
-use crate::workflow::files::{decoded, text};
+use crate::workflow::files::{decode_text, read_text};
 
 const MAX_FILE_BYTES: u64 = 256 << 20;
 
 pub(super) struct LiveFiles {
     /// The key has no API version, because `kubectl` may print any version that the API server serves.
-    objects: BTreeMap<Key<String>, Value>,
+    objects: BTreeMap<UnversionedKey<String>, Value>,
     /// The name of this source in the report.
     pub(super) name: String,
 }
@@ -41,14 +41,14 @@ impl LiveFiles {
         Ok(files)
     }
 
-    pub(super) fn reading(&self, id: &ObjectId) -> Reading {
-        let Some(found) = self.objects.get(&id.owned_key()) else { return Reading::Unread(not_in_files_error(id)) };
+    pub(super) fn reading(&self, id: &ObjectId) -> ReadResult {
+        let Some(found) = self.objects.get(&id.owned_key()) else { return ReadResult::Unread(not_in_files_error(id)) };
         let mut found = found.clone();
         // All API versions of the operator's kinds are equivalent, and `kubectl` prints the preferred one.
         if id.group == PXC_GROUP {
             found["apiVersion"] = id.api_version().into();
         }
-        Reading::Found(found)
+        ReadResult::Found(found)
     }
 
     fn add_path(&mut self, path: &Path) -> anyhow::Result<()> {
@@ -60,10 +60,10 @@ impl LiveFiles {
                     .hint(live_flag_hint())
                     .into());
             }
-            return self.add_text(&decoded(&bytes, live_flag_hint())?);
+            return self.add_text(&decode_text(&bytes, live_flag_hint())?);
         }
         if !path.is_dir() {
-            return self.add_text(&text(path, MAX_FILE_BYTES, live_flag_hint())?);
+            return self.add_text(&read_text(path, MAX_FILE_BYTES, live_flag_hint())?);
         }
         let entries = std::fs::read_dir(path)?.map(|entry| Ok(entry?.path()));
         let mut files = entries.collect::<std::io::Result<Vec<PathBuf>>>()?;
@@ -78,7 +78,7 @@ impl LiveFiles {
             return Err(refused("no YAML or JSON file in the folder").hint(export_hint()).into());
         }
         for file in files {
-            let read = text(&file, MAX_FILE_BYTES, export_hint())
+            let read = read_text(&file, MAX_FILE_BYTES, export_hint())
                 .map_err(anyhow::Error::from)
                 .and_then(|text| self.add_text(&text));
             read.with_context(|| format!("failed to read file `{}`", file.display()))?;
@@ -145,13 +145,13 @@ fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     if text.trim_start().starts_with(['{', '[']) {
         let json = serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>();
         let not_json = |error| refused(format!("it is not JSON: {error}")).hint(export_hint());
-        return json.map_err(not_json).or_else(|failure| yaml::documents(text).map_err(|_| failure));
+        return json.map_err(not_json).or_else(|failure| yaml::parse_documents(text).map_err(|_| failure));
     }
-    yaml::dump(text).map_err(|failure| failure.hint(export_hint()))
+    yaml::parse_kubectl_output(text).map_err(|failure| failure.hint(export_hint()))
 }
 
-fn not_in_files_error(id: &ObjectId) -> Trouble {
-    let mut error = Trouble::new(Reason::NotAsked, "the files do not have it, but the cluster may");
+fn not_in_files_error(id: &ObjectId) -> RequestError {
+    let mut error = RequestError::new(ErrorReason::NotAsked, "the files do not have it, but the cluster may");
     error.hint =
         kubectl_command_for("get", id).map(|command| command.flag("-o", "yaml").switch("--show-managed-fields").into());
     error
@@ -161,7 +161,7 @@ fn not_in_files_error(id: &ObjectId) -> Trouble {
 mod tests {
     use super::*;
 
-    fn read_keys(text: &str) -> Result<Vec<Key<String>>, String> {
+    fn read_keys(text: &str) -> Result<Vec<UnversionedKey<String>>, String> {
         let mut files = LiveFiles { objects: BTreeMap::new(), name: String::new() };
         files.add_text(text).map_err(|error| error.to_string())?;
         Ok(files.objects.into_keys().collect())

@@ -11,14 +11,15 @@ use serde_json::Value;
 
 use super::source::{LiveSource, SchemaDocuments};
 use super::{LiveOptions, SecretAccess};
-use crate::kubernetes::{DryRunRequest, How};
+use crate::kubernetes::{DryRunRequest, ReadDetail};
 use crate::model::finding::Finding;
-use crate::model::live::{Live, Reading, Reason, Scope, Trouble};
+use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError, ResourceScope};
 use crate::model::object::{Object, ObjectId};
 use crate::preview::changed_roots::{ChangedRoot, remove_roots_of_other_clusters};
-use crate::preview::schema::Schema;
+use crate::preview::schema::KindSchema;
 use crate::preview::{
-    self, ApplyMethod, Deployed, Merged, Options, RootController, RootPreview, SecretReading, Shared, preview_among,
+    self, ApplyMethod, MergeTarget, PreviewOptions, RootChange, RootController, RootPreview, SecretReading,
+    SharedPreviewData, preview_among,
 };
 use crate::suggestion::Hint;
 
@@ -29,7 +30,7 @@ pub(super) struct LiveReader {
     pub(super) source: LiveSource,
     options: LiveOptions,
     /// The objects that have been read so far.
-    live: Live,
+    live: LiveData,
     documents: SchemaDocuments,
 }
 
@@ -44,7 +45,7 @@ pub(super) struct Prefetch {
 impl LiveReader {
     pub(super) fn open(options: LiveOptions, prefetch: Prefetch) -> anyhow::Result<Self> {
         let source = LiveSource::open(&options)?;
-        let mut reader = Self { source, options, live: Live::default(), documents: SchemaDocuments::new() };
+        let mut reader = Self { source, options, live: LiveData::default(), documents: SchemaDocuments::new() };
         if let LiveSource::Cluster(_) = reader.source {
             reader.read_missing(prefetch.objects, &prefetch.api_versions);
         }
@@ -58,7 +59,7 @@ impl LiveReader {
     pub(super) fn preview_roots(
         &mut self,
         mut changed: Vec<ChangedRoot>,
-        merge_target: Merged,
+        merge_target: MergeTarget,
     ) -> anyhow::Result<(Vec<RootPreview>, Vec<Finding>)> {
         self.source.restart_timeout();
         self.read_root_objects(&mut changed);
@@ -66,18 +67,18 @@ impl LiveReader {
         self.read_missing(changed.iter().flat_map(|change| self.controller_ids(change)).collect(), &[]);
         let mut findings = remove_roots_of_other_clusters(&mut changed, &self.live, &self.source.describe())?;
 
-        let options = Options {
+        let options = PreviewOptions {
             secrets: secret_reading(self.options.secrets)?,
             operator: self.options.operator_version.clone().or_else(|| declared_operator_version(&changed)),
-            merged: merge_target,
+            merge_target,
         };
         let controllers: Vec<RootController> =
             changed.iter().map(|change| root_controller(change, &self.live, self.options.controller)).collect();
 
         let mut wanted = BTreeSet::new();
         for (change, controller) in changed.iter().zip(&controllers) {
-            wanted.extend(preview::objects_wanted(&change.built, controller));
-            wanted.extend(preview::beside_wanted(controller));
+            wanted.extend(preview::objects_to_read(&change.built, controller));
+            wanted.extend(preview::related_object_to_read(controller));
         }
         self.read_missing(wanted, &[]);
         findings.extend(self.store_schemas(&changed));
@@ -86,9 +87,9 @@ impl LiveReader {
         if self.options.server_dry_run {
             live.dry_runs = self.dry_runs(&changed, &controllers, &live);
         }
-        let applied: Vec<(&Deployed, &RootController)> =
+        let applied: Vec<(&RootChange, &RootController)> =
             changed.iter().map(|change| &change.built).zip(&controllers).collect();
-        let shared = Shared::of(&applied, &live, &options);
+        let shared = SharedPreviewData::new(&applied, &live, &options);
         let roots =
             parallel_map(&applied, |(built, controller)| preview_among(built, controller, &live, &options, &shared));
         // The process exits soon, and freeing all these JSON values would take a tenth of its run time.
@@ -120,7 +121,7 @@ impl LiveReader {
 
     /// Returns the Flux and Argo CD objects of a root, based on Git and on the objects read so far.
     fn controller_ids(&self, change: &ChangedRoot) -> Vec<ObjectId> {
-        preview::controllers_wanted(&change.built, owner_manifest(change), &self.live)
+        preview::controller_objects_to_read(&change.built, owner_manifest(change), &self.live)
     }
 
     /// Reads objects and schemas that were not read before.
@@ -133,7 +134,7 @@ impl LiveReader {
 
         let (objects, documents) = self.source.read(&allowed, |id| read_mode(id, &self.options), &api_versions);
         self.live.objects.extend(objects);
-        self.live.objects.extend(skipped.into_iter().map(|id| (id, Reading::Unread(secret_not_requested()))));
+        self.live.objects.extend(skipped.into_iter().map(|id| (id, ReadResult::Unread(secret_not_requested()))));
         self.documents.extend(documents);
     }
 
@@ -156,11 +157,11 @@ impl LiveReader {
         &self,
         changed: &[ChangedRoot],
         controllers: &[RootController],
-        live: &Live,
-    ) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
+        live: &LiveData,
+    ) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
         let mut requests = Vec::new();
         for (change, controller) in changed.iter().zip(controllers) {
-            let sent = preview::objects_sent(&change.built, controller, live);
+            let sent = preview::objects_to_dry_run(&change.built, controller, live);
             let allowed = sent.into_iter().filter(|object| may_read(&object.id, &self.options));
             requests.extend(allowed.map(|Object { id, value }| {
                 let manager = controller.method.field_manager().to_owned();
@@ -186,8 +187,8 @@ fn parallel_map<T: Sync, U: Send>(values: &[T], function: impl Fn(&T) -> U + Syn
 }
 
 /// Moves each object to the namespace that its controller applies it to.
-fn assign_namespaces(changed: &mut [ChangedRoot], scopes: &BTreeMap<ObjectId, Option<Scope>>) {
-    let by_kind: BTreeMap<(&str, &str, &str), Option<Scope>> =
+fn assign_namespaces(changed: &mut [ChangedRoot], scopes: &BTreeMap<ObjectId, Option<ResourceScope>>) {
+    let by_kind: BTreeMap<(&str, &str, &str), Option<ResourceScope>> =
         scopes.iter().map(|(id, scope)| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), *scope)).collect();
     for change in changed {
         let before = change.owner_before.clone();
@@ -198,8 +199,8 @@ fn assign_namespaces(changed: &mut [ChangedRoot], scopes: &BTreeMap<ObjectId, Op
             None => by_kind.get(&(id.group.as_str(), id.version.as_str(), id.kind.as_str())).copied().flatten(),
         };
         let built = &mut change.built;
-        built.before = preview::placed(std::mem::take(&mut built.before), before.as_ref(), &scope);
-        built.after = preview::placed(std::mem::take(&mut built.after), after.as_ref(), &scope);
+        built.before = preview::resolve_namespaces(std::mem::take(&mut built.before), before.as_ref(), &scope);
+        built.after = preview::resolve_namespaces(std::mem::take(&mut built.after), after.as_ref(), &scope);
     }
 }
 
@@ -211,19 +212,19 @@ fn api_versions_to_read(changed: &[ChangedRoot]) -> Vec<String> {
         .map(|object| &object.id);
     let kinds: BTreeMap<(&str, &str, &str), &ObjectId> =
         ids.map(|id| ((id.group.as_str(), id.version.as_str(), id.kind.as_str()), id)).collect();
-    let unknown = kinds.into_values().filter(|id| !id.group.is_empty() && Schema::embedded(id, None).is_none());
+    let unknown = kinds.into_values().filter(|id| !id.group.is_empty() && KindSchema::embedded(id, None).is_none());
     let versions: BTreeSet<String> = unknown.map(ObjectId::api_version).collect();
     versions.into_iter().collect()
 }
 
-fn schema_error_note(version: &str, error: Trouble) -> Finding {
-    let message = format!("the schema of `{version}` could not be read ({}): using leeward's own", error.fact);
+fn schema_error_note(version: &str, error: RequestError) -> Finding {
+    let message = format!("the schema of `{version}` could not be read ({}): using leeward's own", error.message);
     let mut finding = Finding::note("schema-unread", message);
     finding.hint = error.hint;
     finding
 }
 
-fn object_ids(built: &Deployed) -> impl Iterator<Item = ObjectId> {
+fn object_ids(built: &RootChange) -> impl Iterator<Item = ObjectId> {
     built.before.iter().chain(&built.after).map(|object| object.id.clone())
 }
 
@@ -231,23 +232,28 @@ fn owner_manifest(changed: &ChangedRoot) -> Option<&Value> {
     changed.root.owner.as_ref().map(|owner| &owner.manifest)
 }
 
-fn root_controller(changed: &ChangedRoot, live: &Live, forced: Option<ApplyMethod>) -> RootController {
+fn root_controller(changed: &ChangedRoot, live: &LiveData, forced: Option<ApplyMethod>) -> RootController {
     let owners: Vec<Value> = changed.root.owners().map(|owner| owner.manifest.clone()).collect();
     let before = changed.owner_before.as_ref().filter(|_| changed.was_deployed);
     let after = owner_manifest(changed).filter(|_| changed.is_deployed);
-    preview::controller(&owners, live, &changed.built, forced).in_git(before, after)
+    preview::find_controller(&owners, live, &changed.built, forced).with_git_owners(before, after)
 }
 
 fn may_read(id: &ObjectId, options: &LiveOptions) -> bool {
     !id.is_secret() || options.secrets != SecretAccess::None
 }
 
-fn read_mode(id: &ObjectId, options: &LiveOptions) -> How {
-    if id.is_secret() && options.secrets == SecretAccess::Metadata { How::MetadataOnly } else { How::Whole }
+fn read_mode(id: &ObjectId, options: &LiveOptions) -> ReadDetail {
+    if id.is_secret() && options.secrets == SecretAccess::Metadata {
+        ReadDetail::MetadataOnly
+    } else {
+        ReadDetail::Whole
+    }
 }
 
-fn secret_not_requested() -> Trouble {
-    Trouble::new(Reason::NotAsked, "Secrets are read only with --secrets").hint(Hint::flag("--secrets", "metadata"))
+fn secret_not_requested() -> RequestError {
+    RequestError::new(ErrorReason::NotAsked, "Secrets are read only with --secrets")
+        .hint(Hint::flag("--secrets", "metadata"))
 }
 
 /// Converts the option for the prediction. Digests get a new random key in each run.
@@ -268,5 +274,5 @@ fn declared_operator_version(changed: &[ChangedRoot]) -> Option<String> {
         .iter()
         .flat_map(|change| change.built.after.iter().chain(&change.built.before))
         .filter(|object| object.is_cluster())
-        .find_map(|object| object.text("/spec/crVersion").map(str::to_owned))
+        .find_map(|object| object.string_at("/spec/crVersion").map(str::to_owned))
 }

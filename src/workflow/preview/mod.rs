@@ -17,11 +17,11 @@ pub use request::{LiveOptions, PreviewRequest, SecretAccess};
 
 use crate::failure::Failure;
 use crate::fleet::Fleet;
-use crate::git::{Base, Repository, Trunk};
+use crate::git::{Base, BaseBranch, Repository};
 use crate::model::config::Config;
-use crate::preview::Merged;
+use crate::preview::MergeTarget;
 use crate::preview::changed_roots::select_clusters;
-use crate::report::{BaseLine, PreviewReport, Summary};
+use crate::report::{PreviewReport, PreviewSummary, RevisionLine};
 use crate::workflow::recovery::{config_or_warning, load_fleet};
 use changes::{BuiltChanges, DiscoveredChanges};
 use live_reader::LiveReader;
@@ -40,7 +40,7 @@ impl PreviewOutcome {
     /// A failed read of an object takes precedence over a partial report, and both over differences.
     pub fn exit_code(&self) -> u8 {
         match &self.failure {
-            Some(failure) if !Summary::of(&self.report.roots).failed => failure.kind.exit_code(),
+            Some(failure) if !PreviewSummary::from_roots(&self.report.roots).failed => failure.kind.exit_code(),
             _ => self.report.summary().exit_code(),
         }
     }
@@ -70,14 +70,14 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     });
     let BuiltChanges { mut changed, mut findings, failure } = discovered.build(&builder)?;
     findings.extend(reverted::find_harmful_reverts(repository, &revisions, &changed)?);
-    let Trunk { branch, is_default, addresses } = repository.trunk(&revisions.base)?;
+    let BaseBranch { branch, is_default, addresses } = repository.base_branch(&revisions.base)?;
     findings.extend(select_clusters(&mut changed, &request.clusters)?);
     findings.extend(config_warning);
 
     let has_unowned_root = changed.iter().any(|change| change.root.owner.is_none());
     let needs_fleet = config.has_contexts() || (reads_server && has_unowned_root);
     let fleet = if needs_fleet { load_fleet(&base_tree, &builder, config)? } else { Fleet::default() };
-    let previewer = SitePreviewer::new(&fleet, Merged { branch, is_default, addresses });
+    let previewer = SitePreviewer::new(&fleet, MergeTarget { branch, is_default, addresses });
     let previews = match reader_thread {
         Some(thread) => {
             let reader = thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
@@ -106,6 +106,6 @@ pub fn run(repository: &Repository, request: &PreviewRequest) -> anyhow::Result<
     Ok(PreviewOutcome { report, failure, notes: builder.notes() })
 }
 
-fn revision_line(revision: &Base) -> BaseLine {
-    BaseLine { name: revision.name.clone(), commit: revision.commit.id.clone() }
+fn revision_line(revision: &Base) -> RevisionLine {
+    RevisionLine { name: revision.name.clone(), commit: revision.commit.id.clone() }
 }

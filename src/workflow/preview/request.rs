@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::preview::ApplyMethod;
 use crate::workflow::{BuildOptions, RepositoryOptions};
@@ -27,7 +27,7 @@ pub struct LiveOptions {
     /// Saved `kubectl get` output to read instead of an API server.
     pub files: Vec<PathBuf>,
     /// The API server. If this has no context, the contexts in `leeward.yaml` apply.
-    pub access: Access,
+    pub access: KubeOptions,
     /// Overrides the detected controller.
     pub controller: Option<ApplyMethod>,
     /// Whether to check the prediction against a server-side dry run.

@@ -10,8 +10,8 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::preview::changed_roots::ChangedRoot;
-use crate::verify::undone;
-use crate::workflow::reverted::{Reverted, findings};
+use crate::verify::describe_revert_effects;
+use crate::workflow::reverted::{HarmfulRevert, revert_warnings};
 
 struct RevertedIncident {
     /// The incident in the base revision.
@@ -29,11 +29,16 @@ pub(super) fn find_harmful_reverts(
     let mut harmful = Vec::new();
     for RevertedIncident { incident, keeps_earlier_stage } in &reverted {
         let Some(cluster) = find_cluster_in_head(incident, changed) else { continue };
-        if let Some(harm) = undone(incident, &cluster.backup, *keeps_earlier_stage) {
-            harmful.push(Reverted { incident, is_left: *keeps_earlier_stage, cluster: cluster.id.short(), harm });
+        if let Some(harm) = describe_revert_effects(incident, &cluster.backup, *keeps_earlier_stage) {
+            harmful.push(HarmfulRevert {
+                incident,
+                keeps_earlier_stage: *keeps_earlier_stage,
+                cluster: cluster.id.namespaced_name(),
+                harm,
+            });
         }
     }
-    Ok(findings(&harmful))
+    Ok(revert_warnings(&harmful))
 }
 
 fn find_reverted_incidents(repository: &Repository, revisions: &Revisions) -> anyhow::Result<Vec<RevertedIncident>> {
@@ -44,7 +49,7 @@ fn find_reverted_incidents(repository: &Repository, revisions: &Revisions) -> an
         let Some(before) = read_incident(repository, &revisions.base, path)? else { continue };
         let after = read_incident(repository, &revisions.head, path)?;
         let is_reverted = after.as_ref().is_none_or(|after| !after.stage.has_reached(before.stage));
-        if is_reverted && !repository.is_leewards(&revisions.head.commit, &before.id)? {
+        if is_reverted && !repository.is_incident_commit(&revisions.head.commit, &before.id)? {
             reverted.push(RevertedIncident { incident: before, keeps_earlier_stage: after.is_some() });
         }
     }
@@ -53,7 +58,7 @@ fn find_reverted_incidents(repository: &Repository, revisions: &Revisions) -> an
 
 fn read_incident(repository: &Repository, revision: &Base, path: &str) -> anyhow::Result<Option<Incident>> {
     let bytes = repository.tree(&revision.commit)?.read(path).unwrap_or_default();
-    Ok(Incident::of_bytes(&bytes))
+    Ok(Incident::from_bytes(&bytes))
 }
 
 fn find_cluster_in_head(incident: &Incident, changed: &[ChangedRoot]) -> Option<Cluster> {
@@ -61,6 +66,6 @@ fn find_cluster_in_head(incident: &Incident, changed: &[ChangedRoot]) -> Option<
     built
         .after
         .iter()
-        .filter_map(|object| Cluster::read(&built.path, object, None).ok().flatten())
-        .find(|cluster| incident.cluster.names(&cluster.id))
+        .filter_map(|object| Cluster::from_object(&built.path, object, None).ok().flatten())
+        .find(|cluster| incident.cluster.matches_id(&cluster.id))
 }

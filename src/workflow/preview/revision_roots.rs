@@ -4,16 +4,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use memchr::memmem;
 
-use crate::builder::{Builder, Built};
-use crate::discovery::kustomization::in_folder;
-use crate::discovery::{self, Root, SurveyedTree};
+use crate::builder::{BuildOutput, Builder};
+use crate::discovery::kustomization::find_in_folder;
+use crate::discovery::{self, IndexedTree, Root};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Files as _;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 use crate::workflow::recovery::build_manifests;
-use crate::workflow::roots::built;
+use crate::workflow::roots::build_deployed_root;
 
 /// The files that a root reads, or why that is not known.
 type RootInputs = anyhow::Result<BTreeSet<RepoPath>>;
@@ -38,7 +38,7 @@ impl RevisionRoots {
         let paths = tree.walk()?;
         let mut roots = BTreeMap::new();
         let mut inputs = BTreeMap::new();
-        for mut root in discovery::deployed(&tree, &paths, &tree.remote_addresses()?)? {
+        for mut root in discovery::find_deployed_roots(&tree, &paths, &tree.remote_addresses()?)? {
             root.restrictor = restrictor.unwrap_or(root.restrictor);
             inputs.insert(root.path.clone(), find_inputs(&tree, &root));
             roots.insert(root.path.clone(), root);
@@ -84,7 +84,7 @@ impl RevisionRoots {
             root.owner.is_none()
                 && !self.roots.contains_key(&root.path)
                 && self.has_folder(&root.path)
-                && matches!(in_folder(tree, &root.path), Ok(None))
+                && matches!(find_in_folder(tree, &root.path), Ok(None))
         };
         let missing: Vec<&Root> = other.roots.values().filter(is_missing).collect();
         if missing.is_empty() {
@@ -92,7 +92,7 @@ impl RevisionRoots {
         }
 
         let paths = tree.walk()?;
-        let scanned = SurveyedTree::read(tree, &paths, &tree.remote_addresses()?)?;
+        let scanned = IndexedTree::read(tree, &paths, &tree.remote_addresses()?)?;
         for counterpart in missing {
             let root = Root { restrictor: counterpart.restrictor, ..scanned.list_plain_root(&counterpart.path)? };
             if !root.cluster_manifests.is_empty() {
@@ -139,13 +139,13 @@ impl RevisionRoots {
     ) -> anyhow::Result<Vec<anyhow::Result<Vec<Object>>>> {
         // All roots share one tree, which caches the folders that it reads.
         let tree = repository.tree(&revision.commit)?;
-        let into_objects = |built: Built| built.objects.into_iter().map(|built| built.object).collect();
+        let into_objects = |built: BuildOutput| built.objects.into_iter().map(|built| built.object).collect();
         let build_root = |path: &RepoPath| match self.roots.get(path) {
             Some(root) if self.converted.contains(path) => {
                 let manifests = [&root.manifests[..], &root.possible_manifests[..]].concat();
                 build_manifests(&tree, root, &manifests, builder).map(into_objects)
             }
-            Some(root) => built(&tree, root, builder).map(into_objects),
+            Some(root) => build_deployed_root(&tree, root, builder).map(into_objects),
             None => Ok(Vec::new()),
         };
         Ok(paths.iter().map(build_root).collect())
@@ -156,7 +156,7 @@ impl RevisionRoots {
 fn find_inputs(tree: &Tree<'_>, root: &Root) -> RootInputs {
     let owners = root.owners().map(|owner| owner.file.clone());
     let files = match &root.kustomization {
-        Some(_) => discovery::closure(tree, &root.path)?,
+        Some(_) => discovery::list_build_inputs(tree, &root.path)?,
         None => root.manifests.iter().cloned().collect(),
     };
     Ok(files.into_iter().chain(owners).collect())

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use super::LiveOptions;
 use super::live_reader::{LiveReader, Prefetch};
 use super::source::LiveSource;
-use crate::failure::{Failure, outside};
-use crate::fleet::{Fleet, Mismatch};
+use crate::failure::{Failure, external};
+use crate::fleet::{Fleet, IdentityMismatch};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::preview::changed_roots::ChangedRoot;
-use crate::preview::{Merged, RootPreview};
+use crate::preview::{MergeTarget, RootPreview};
 use crate::workflow::errors;
 use crate::workflow::sites;
 
@@ -30,12 +30,12 @@ pub(super) struct SitePreviews {
 pub(super) struct SitePreviewer<'a> {
     fleet: &'a Fleet,
     clusters: BTreeMap<&'a RepoPath, Vec<&'a ClusterId>>,
-    merge_target: Merged,
+    merge_target: MergeTarget,
     previews: SitePreviews,
 }
 
 impl<'a> SitePreviewer<'a> {
-    pub(super) fn new(fleet: &'a Fleet, merge_target: Merged) -> Self {
+    pub(super) fn new(fleet: &'a Fleet, merge_target: MergeTarget) -> Self {
         let mut clusters: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for id in fleet.clusters() {
             clusters.entry(&id.root).or_default().push(id);
@@ -80,8 +80,8 @@ impl<'a> SitePreviewer<'a> {
                 Ok(()) => {}
                 Err(error) if is_only_site => return Err(error),
                 Err(error) => {
-                    let failure = errors::outside(&error);
-                    let message = format!("`{}` is not previewed: {}", paths.join("`, `"), failure.fact);
+                    let failure = errors::to_external_failure(&error);
+                    let message = format!("`{}` is not previewed: {}", paths.join("`, `"), failure.message);
                     self.previews.findings.push(Finding::warn("site-unread", message));
                     self.previews.failure.get_or_insert(failure);
                 }
@@ -120,10 +120,10 @@ impl<'a> SitePreviewer<'a> {
                 continue;
             };
 
-            let Failure { fact: message, hint, .. } = mismatch.to_failure(id, &source.describe());
+            let Failure { message, hint, .. } = mismatch.to_failure(id, &source.describe());
             let finding = if mismatch.is_certain() {
                 let message = format!("`{}` is not previewed: {message}", id.root);
-                first_removed.get_or_insert_with(|| Failure { hint: hint.clone(), ..outside(&message) });
+                first_removed.get_or_insert_with(|| Failure { hint: hint.clone(), ..external(&message) });
                 Finding::warn("root-elsewhere", message)
             } else {
                 kept.push(root);
@@ -138,7 +138,7 @@ impl<'a> SitePreviewer<'a> {
         }
     }
 
-    fn find_mismatch(&self, source: &LiveSource, root: &ChangedRoot) -> Option<(&'a ClusterId, Mismatch)> {
+    fn find_mismatch(&self, source: &LiveSource, root: &ChangedRoot) -> Option<(&'a ClusterId, IdentityMismatch)> {
         let LiveSource::Cluster(client) = source else { return None };
 
         self.clusters_in(root).find_map(|id| {

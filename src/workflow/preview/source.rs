@@ -6,23 +6,23 @@ use serde_json::Value;
 
 use super::LiveOptions;
 use super::live_files::LiveFiles;
-use crate::kubernetes::{Cluster, DryRunRequest, How, Wanted};
+use crate::kubernetes::{DryRunRequest, KubeClient, ReadDetail, ReadRequest};
 use crate::kustomize::Gvk;
-use crate::model::live::{Reading, Reason, Scope, Trouble};
+use crate::model::live::{ErrorReason, ReadResult, RequestError, ResourceScope};
 use crate::model::object::ObjectId;
 
 /// The OpenAPI document of each API version, or the error from reading it.
-pub(super) type SchemaDocuments = BTreeMap<String, Result<Value, Trouble>>;
+pub(super) type SchemaDocuments = BTreeMap<String, Result<Value, RequestError>>;
 
 pub(super) enum LiveSource {
     Files(LiveFiles),
-    Cluster(Box<Cluster>),
+    Cluster(Box<KubeClient>),
 }
 
 impl LiveSource {
     pub(super) fn open(options: &LiveOptions) -> anyhow::Result<Self> {
         if options.files.is_empty() {
-            Ok(Self::Cluster(Box::new(Cluster::connect(&options.access)?)))
+            Ok(Self::Cluster(Box::new(KubeClient::connect(&options.access)?)))
         } else {
             Ok(Self::Files(LiveFiles::read(&options.files)?))
         }
@@ -39,7 +39,7 @@ impl LiveSource {
     /// Restarts the timeout, so that the time spent on builds does not count against it.
     pub(super) fn restart_timeout(&mut self) {
         if let Self::Cluster(client) = self {
-            client.start_over();
+            client.restart_deadline();
         }
     }
 
@@ -47,12 +47,12 @@ impl LiveSource {
     pub(super) fn requests(&self) -> Option<usize> {
         match self {
             Self::Files(_) => None,
-            Self::Cluster(client) => Some(client.requests()),
+            Self::Cluster(client) => Some(client.request_count()),
         }
     }
 
     /// Returns whether each object is namespaced or cluster-scoped.
-    pub(super) fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<Scope>> {
+    pub(super) fn scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         match self {
             Self::Cluster(client) => client.scopes(ids),
             Self::Files(files) => ids.iter().map(|id| (id.clone(), Some(scope_in_files(files, id)))).collect(),
@@ -60,9 +60,9 @@ impl LiveSource {
     }
 
     /// Like [`Self::scopes`], but uses only earlier responses and sends no request.
-    pub(super) fn cached_scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<Scope>> {
+    pub(super) fn cached_scopes(&self, ids: &[ObjectId]) -> BTreeMap<ObjectId, Option<ResourceScope>> {
         match self {
-            Self::Cluster(client) => client.scopes_so_far(ids),
+            Self::Cluster(client) => client.cached_scopes(ids),
             Self::Files(_) => self.scopes(ids),
         }
     }
@@ -71,24 +71,25 @@ impl LiveSource {
     pub(super) fn read(
         &self,
         ids: &BTreeSet<ObjectId>,
-        read_mode: impl Fn(&ObjectId) -> How,
+        read_mode: impl Fn(&ObjectId) -> ReadDetail,
         api_versions: &[String],
-    ) -> (BTreeMap<ObjectId, Reading>, SchemaDocuments) {
+    ) -> (BTreeMap<ObjectId, ReadResult>, SchemaDocuments) {
         match self {
             Self::Files(files) => (ids.iter().map(|id| (id.clone(), files.reading(id))).collect(), BTreeMap::new()),
             Self::Cluster(client) => {
-                let to_request = |id: &ObjectId| Wanted { id: id.clone(), how: read_mode(id) };
-                client.read_with(&ids.iter().map(to_request).collect::<Vec<_>>(), api_versions)
+                let to_request = |id: &ObjectId| ReadRequest { id: id.clone(), detail: read_mode(id) };
+                client.read_with_schemas(&ids.iter().map(to_request).collect::<Vec<_>>(), api_versions)
             }
         }
     }
 
     /// Sends server-side applies as dry runs, and returns the resulting objects.
-    pub(super) fn dry_runs(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, Trouble>> {
+    pub(super) fn dry_runs(&self, requests: &[DryRunRequest]) -> BTreeMap<ObjectId, Result<Value, RequestError>> {
         match self {
             Self::Cluster(client) => client.dry_run(requests),
             Self::Files(_) => {
-                let error = Trouble::new(Reason::NotAsked, "live objects come from files, not from an API server");
+                let error =
+                    RequestError::new(ErrorReason::NotAsked, "live objects come from files, not from an API server");
                 requests.iter().map(|request| (request.id.clone(), Err(error.clone()))).collect()
             }
         }
@@ -96,8 +97,8 @@ impl LiveSource {
 }
 
 /// An object is cluster-scoped if its kind is known to be, or if the files have it without a namespace.
-fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> Scope {
+fn scope_in_files(files: &LiveFiles, id: &ObjectId) -> ResourceScope {
     let is_cluster_scoped = Gvk::new(&id.api_version(), &id.kind).is_cluster_scoped()
-        || matches!(files.reading(&ObjectId { namespace: None, ..id.clone() }), Reading::Found(_));
-    if is_cluster_scoped { Scope::Cluster } else { Scope::Namespaced }
+        || matches!(files.reading(&ObjectId { namespace: None, ..id.clone() }), ReadResult::Found(_));
+    if is_cluster_scoped { ResourceScope::Cluster } else { ResourceScope::Namespaced }
 }

@@ -6,10 +6,10 @@ use jiff::Timestamp;
 use super::PushOptions;
 use super::message::commit_message;
 use crate::failure::{Failure, refused};
-use crate::git::{Commit, Draft, Outcome, Remote, Repository, Signing};
+use crate::git::{BranchUpdate, Commit, CommitRequest, Remote, Repository, Signing};
 use crate::report::ProposalLine;
 use crate::suggestion::{Hint, placeholder};
-use crate::workflow::forges::{connect, project};
+use crate::workflow::forges::{connect, detect_project};
 use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::{Recovery, RecoveryRequest};
 
@@ -53,25 +53,25 @@ pub(super) fn commit_recovery(
         return Ok(Some(CommittedRecovery { proposal, commit: None }));
     }
     let incident = recovery.plan.incident.as_str();
-    let draft = Draft { base: &recovery.base.commit, branch: &branch, changes: &proven.changes, incident };
+    let draft = CommitRequest { base: &recovery.base.commit, branch: &branch, changes: &proven.changes, incident };
     let prepared = match mode {
         CommitMode::Local | CommitMode::RemoteBranch { .. } => repository.prepare(&draft),
-        CommitMode::Direct => repository.prepare_fresh(&draft),
+        CommitMode::Direct => repository.prepare_on_base(&draft),
     };
     let prepared = prepared.with_context(|| format!("failed to prepare `{branch}`"))?;
     match prepared.outcome() {
-        Outcome::AlreadyProposed(commit) => {
-            if prepared.is_shared() {
+        BranchUpdate::AlreadyProposed(commit) => {
+            if prepared.has_user_changes() {
                 recovery.prove_branch(prepared.files(), commit, true)?;
             }
-            let proposal = describe_proposal("already proposed:", commit, &repository.name_with(&branch, commit)?);
+            let proposal = describe_proposal("already proposed:", commit, &repository.branch_name_at(&branch, commit)?);
             Ok(Some(CommittedRecovery { proposal, commit: Some(commit.clone()) }))
         }
         outcome => {
-            if let (CommitMode::RemoteBranch { remote, push }, Outcome::Merge { .. }) = (mode, outcome) {
+            if let (CommitMode::RemoteBranch { remote, push }, BranchUpdate::Merge { .. }) = (mode, outcome) {
                 check_pull_request_base(remote, push, &branch, &recovery.base.name)?;
             }
-            if let Outcome::FastForward { tip } | Outcome::Merge { tip, .. } = outcome {
+            if let BranchUpdate::FastForward { tip } | BranchUpdate::Merge { tip, .. } = outcome {
                 recovery.prove_again(prepared.files(), tip, request)?;
             }
             let commit = repository.commit(prepared, &commit_message(recovery), now, signing)?;
@@ -86,9 +86,9 @@ pub(super) fn commit_recovery(
 fn check_pull_request_base(remote: &Remote<'_>, push: &PushOptions, branch: &str, base: &str) -> Result<(), Failure> {
     let Some(options) = &push.pull_request else { return Ok(()) };
 
-    let base = remote.bare(base);
-    let forge = project(remote, options.forge).and_then(|project| connect(project, push.timeout));
-    let open = forge.ok().and_then(|forge| forge.open_pull(branch).ok().flatten());
+    let base = remote.short_branch_name(base);
+    let forge = detect_project(remote, options.forge).and_then(|project| connect(project, push.timeout));
+    let open = forge.ok().and_then(|forge| forge.find_open_pull(branch).ok().flatten());
     let Some(pull) = open.filter(|pull| pull.base != base) else { return Ok(()) };
 
     let message =

@@ -13,11 +13,11 @@ use std::path::PathBuf;
 use anyhow::Context as _;
 use jiff::Timestamp;
 
-use crate::forge::State;
+use crate::forge::PullRequestState;
 use crate::git::{Repository, Signing};
 use crate::redact;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
-use crate::workflow::errors::outside;
+use crate::workflow::errors::to_external_failure;
 use crate::workflow::recovery::{
     RecoveryOutcome, RecoveryRequest, build_report, command_after_merge, plan_refusal, recover,
 };
@@ -67,7 +67,7 @@ fn publish(
     signing: Signing,
     now: Timestamp,
 ) -> anyhow::Result<RecoveryOutcome> {
-    let remote = repository.remote_for(push.remote.as_deref(), push.timeout)?;
+    let remote = repository.open_remote(push.remote.as_deref(), push.timeout)?;
 
     // The plan starts from the remote's state, but the commands in the report repeat the user's own `--base`.
     let requested_base = request.repository.base.take();
@@ -96,8 +96,8 @@ fn publish(
             has_moved_branch,
         };
         match update.apply(proposal, &mut notes) {
-            Ok(state) => awaits_review = matches!(state, None | Some(State::Open | State::Draft)),
-            Err(error) => failure = Some(outside(&error)),
+            Ok(state) => awaits_review = matches!(state, None | Some(PullRequestState::Open | PullRequestState::Draft)),
+            Err(error) => failure = Some(to_external_failure(&error)),
         }
     }
 
@@ -108,7 +108,7 @@ fn publish(
             report.next = command_after_merge(&recovery, &request);
         } else if awaits_review {
             let commit = repository.commit_by_id(&proposal.commit).context("the commit is not here")?;
-            let head = repository.name_with(&proposal_branch(&recovery), &commit)?;
+            let head = repository.branch_name_at(&proposal_branch(&recovery), &commit)?;
             report.next = Some(preview_hint(&request, &push.live_files, &head));
         }
     }
@@ -138,7 +138,7 @@ fn preview_hint(request: &RecoveryRequest, live_files: &[PathBuf], head: &str) -
         command = command.append(&access.to_flags());
     }
 
-    Hint::from(command).redacted(redact::text)
+    Hint::from(command).redacted(redact::url_credentials)
 }
 
 #[cfg(test)]

@@ -4,13 +4,15 @@
 
 use super::commit::proposal_branch;
 use super::{PullRequestOptions, PushOptions};
-use crate::forge::{Did, Draft, Forge, Kept, Marker, Past, State};
+use crate::forge::{
+    Forge, Marker, PullRequestAction, PullRequestOutcome, PullRequestSpec, PullRequestState, ReopenPolicy,
+};
 use crate::git::{Remote, Repository};
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::report::{PlanReport, PreviewReport, ProposalLine, pull_body, pull_title};
 use crate::workflow::RepositoryOptions;
-use crate::workflow::errors::causes;
-use crate::workflow::forges::{connect, project, pull_line};
+use crate::workflow::errors::error_messages;
+use crate::workflow::forges::{connect, detect_project, pull_line};
 use crate::workflow::preview::{self, LiveOptions, PreviewRequest};
 use crate::workflow::recovery::{Recovery, RecoveryRequest, pull_request_follow_up};
 
@@ -30,12 +32,16 @@ impl PullRequestUpdate<'_> {
     /// Opens or updates the pull request and returns its state. If the base already has the change, only looks it up.
     ///
     /// Records the pull request in `proposal`, or after an error the URL at which the user can open it.
-    pub(super) fn apply(&self, proposal: &mut ProposalLine, notes: &mut Vec<String>) -> anyhow::Result<Option<State>> {
+    pub(super) fn apply(
+        &self,
+        proposal: &mut ProposalLine,
+        notes: &mut Vec<String>,
+    ) -> anyhow::Result<Option<PullRequestState>> {
         let branch = proposal_branch(self.recovery);
-        let base = self.remote.bare(&self.recovery.base.name);
+        let base = self.remote.short_branch_name(&self.recovery.base.name);
         let is_merged = self.report.files.is_empty();
 
-        let project = project(self.remote, self.options.forge);
+        let project = detect_project(self.remote, self.options.forge);
         if !is_merged {
             match &project {
                 Ok(project) => proposal.compare_url = Some(project.compare_url(base, &branch)),
@@ -48,22 +54,23 @@ impl PullRequestUpdate<'_> {
         let marker = Marker::new(&self.recovery.plan.incident, self.recovery.plan.stage);
         if is_merged {
             let pull = forge.find(&branch, base, &marker)?;
-            proposal.pull_request = pull.as_ref().map(|pull| pull_line(pull, Did::Nothing));
+            proposal.pull_request = pull.as_ref().map(|pull| pull_line(pull, PullRequestAction::Nothing));
             return Ok(pull.map(|pull| pull.state));
         }
 
         // After a merge, another pull request is needed if there is a new commit or if the merge was reverted.
         let content = self.build_content(&forge, base, notes);
         let reopen = self.options.reopen;
-        let mut updated = forge.keep(&content, &marker, Past { reopen, open_another: self.has_moved_branch })?;
-        if let State::Merged { commit } = &updated.pull.state
+        let mut updated =
+            forge.open_or_update(&content, &marker, ReopenPolicy { reopen, open_another: self.has_moved_branch })?;
+        if let PullRequestState::Merged { commit } = &updated.pull.state
             && self.is_reverted(commit.as_deref(), base)?
         {
-            updated = forge.keep(&content, &marker, Past { reopen, open_another: true })?;
+            updated = forge.open_or_update(&content, &marker, ReopenPolicy { reopen, open_another: true })?;
         }
 
         notes.extend(collect_notes(&updated));
-        proposal.pull_request = Some(pull_line(&updated.pull, updated.did));
+        proposal.pull_request = Some(pull_line(&updated.pull, updated.action));
         proposal.compare_url = None;
         Ok(Some(updated.pull.state))
     }
@@ -72,17 +79,17 @@ impl PullRequestUpdate<'_> {
     fn is_reverted(&self, merge_commit: Option<&str>, base: &str) -> anyhow::Result<bool> {
         let planned_on = &self.recovery.base.commit;
         let contains_merge = match merge_commit {
-            Some(merge) => self.repository.has_below(planned_on, merge)?,
+            Some(merge) => self.repository.has_ancestor_id(planned_on, merge)?,
             None => false,
         };
 
-        Ok(contains_merge || self.remote.is_at(base, planned_on)?)
+        Ok(contains_merge || self.remote.is_branch_at(base, planned_on)?)
     }
 
-    fn build_content(&self, forge: &Forge, base: &str, notes: &mut Vec<String>) -> Draft {
+    fn build_content(&self, forge: &Forge, base: &str, notes: &mut Vec<String>) -> PullRequestSpec {
         let follow_up = pull_request_follow_up(self.recovery, self.request);
         let preview = self.build_preview().unwrap_or_else(|error| {
-            notes.push(format!("the pull request has no preview: {}", causes(&error).join(": ")));
+            notes.push(format!("the pull request has no preview: {}", error_messages(&error).join(": ")));
             None
         });
 
@@ -93,15 +100,15 @@ impl PullRequestUpdate<'_> {
         let mut labels = vec!["leeward".to_owned(), format!("leeward/{}", self.recovery.plan.stage.as_str())];
         labels.extend_from_slice(&self.options.labels);
 
-        Draft {
+        PullRequestSpec {
             title: pull_title(&report),
-            body: pull_body(&report, preview.as_ref(), &follow_up, forge.body_room()),
+            body: pull_body(&report, preview.as_ref(), &follow_up, forge.max_body_bytes()),
             head: proposal_branch(self.recovery),
             base: base.to_owned(),
             labels,
             reviewers: self.options.reviewers.clone(),
             is_draft: self.options.is_draft,
-            is_moved: self.has_moved_branch,
+            moved_branch: self.has_moved_branch,
         }
     }
 
@@ -123,7 +130,7 @@ impl PullRequestUpdate<'_> {
             build: request.build,
             live: LiveOptions {
                 files: self.push.live_files.clone(),
-                access: request.access.clone().unwrap_or_else(|| Access::named(None, None, request.build.timeout)),
+                access: request.access.clone().unwrap_or_else(|| KubeOptions::new(None, None, request.build.timeout)),
                 operator_version: request.operator_version.map(|version| version.to_string()),
                 ..LiveOptions::default()
             },
@@ -133,18 +140,18 @@ impl PullRequestUpdate<'_> {
 }
 
 /// Explains why a pull request was not updated, and lists the optional steps that failed.
-fn collect_notes(updated: &Kept) -> Vec<String> {
+fn collect_notes(updated: &PullRequestOutcome) -> Vec<String> {
     let number = updated.pull.number;
     let state_note = match &updated.pull.state {
-        State::Closed => Some(format!("pull request {number} was closed; --reopen opens it again")),
-        State::Open | State::Draft if !updated.pull.is_ours => {
+        PullRequestState::Closed => Some(format!("pull request {number} was closed; --reopen opens it again")),
+        PullRequestState::Open | PullRequestState::Draft if !updated.pull.is_ours => {
             Some(format!("pull request {number} belongs to somebody else, so its text did not change"))
         }
         _ => None,
     };
-    let warnings = updated.remarks.iter().map(|failure| match &failure.hint {
-        Some(hint) => format!("{} ({hint})", failure.fact),
-        None => failure.fact.clone(),
+    let warnings = updated.warnings.iter().map(|failure| match &failure.hint {
+        Some(hint) => format!("{} ({hint})", failure.message),
+        None => failure.message.clone(),
     });
     state_note.into_iter().chain(warnings).collect()
 }

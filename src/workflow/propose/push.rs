@@ -8,7 +8,7 @@ use jiff::Timestamp;
 use super::PushOptions;
 use super::commit::{CommitMode, commit_recovery, proposal_branch};
 use crate::failure::{Failure, refused};
-use crate::git::{Destination, Offer, Push, Remote, Repository, Signing, TRIES};
+use crate::git::{PUSH_ATTEMPTS, PushCandidate, PushDestination, PushOutcome, Remote, Repository, Signing};
 use crate::report::ProposalLine;
 use crate::workflow::recovery::{Recovery, RecoveryRequest, config_text, plan_refusal, recover};
 
@@ -30,7 +30,7 @@ pub(super) fn resolve_remote_base(
     push: &PushOptions,
 ) -> anyhow::Result<String> {
     let destination = push.direct_branch.as_ref().map(|branch| format!("{}/{branch}", remote.name()));
-    remote.start(requested.or(destination.as_deref()))
+    remote.fetch_proposal_base(requested.or(destination.as_deref()))
 }
 
 /// Plans, commits and pushes a recovery. A refused plan or a failed push is returned in [`PushResult::failure`].
@@ -56,7 +56,7 @@ pub(super) fn push_recovery(
 
     let mut initial = Some(initial);
     let mut last_attempt = None;
-    let published = remote.publish(&Destination { branch, base, tries: TRIES }, |_| {
+    let published = remote.publish(&PushDestination { branch, base, max_attempts: PUSH_ATTEMPTS }, |_| {
         let recovery = match initial.take() {
             Some(initial) if initial.is_current(repository, request)? => initial,
             _ => recover(repository, request, now)?,
@@ -70,24 +70,24 @@ pub(super) fn push_recovery(
         let inputs = plan_inputs(repository, &recovery)?;
         let commit = committed.as_ref().and_then(|committed| committed.commit.clone());
         last_attempt = Some((recovery, committed.map(|committed| committed.proposal)));
-        Ok(commit.map(|commit| Offer { commit, inputs }))
+        Ok(commit.map(|commit| PushCandidate { commit, inputs }))
     })?;
 
     let (recovery, mut proposal) = last_attempt.context("nothing was planned")?;
     if let (Some(proposal), Some(published)) = (&mut proposal, &published) {
-        proposal.pushed = Some(published.push.is_there());
+        proposal.pushed = Some(published.push.is_success());
         proposal.remote = Some(remote.name().to_owned());
         proposal.branch.clone_from(branch);
     }
 
-    let has_moved_branch = published.as_ref().is_some_and(|published| published.push == Push::Pushed);
+    let has_moved_branch = published.as_ref().is_some_and(|published| published.push == PushOutcome::Pushed);
     let failure = published.and_then(|published| published.failure).or_else(|| plan_refusal(&recovery, request));
     Ok(PushResult { recovery, proposal, has_moved_branch, failure })
 }
 
 /// Returns `main` for `origin/main`, and `None` for a revision that is not a branch of the remote.
 fn branch_on_remote<'a>(remote: &Remote<'_>, revision: &'a str) -> Option<&'a str> {
-    let branch = remote.bare(revision);
+    let branch = remote.short_branch_name(revision);
     (branch != revision).then_some(branch)
 }
 

@@ -28,7 +28,7 @@ pub struct PushOptions {
 
 pub struct PullRequestOptions {
     /// `None` detects the forge from the remote's URL and the environment.
-    pub forge: Option<forge::Kind>,
+    pub forge: Option<forge::ForgeKind>,
     /// Labels in addition to leeward's own.
     pub labels: Vec<String>,
     pub reviewers: Vec<String>,

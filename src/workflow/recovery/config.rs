@@ -26,7 +26,7 @@ pub struct ConfigFile {
 
 impl ConfigFile {
     pub fn read(path: &Path) -> anyhow::Result<Self> {
-        let config = files::text(path, yaml::OWN_SIZE_MAX as u64, Hint::flag("--config", placeholder("FILE")))
+        let config = files::read_text(path, yaml::MAX_CONFIG_BYTES as u64, Hint::flag("--config", placeholder("FILE")))
             .and_then(|text| Config::parse(&text))
             .with_context(|| format!("failed to read config `{}`", path.display()))?;
 
@@ -47,22 +47,21 @@ pub(crate) fn load_config(
         let message = "`leeward.yaml` has changes that are not committed, and this run does not use them";
         Finding::warn("config-uncommitted", message).hint(Hint::flag("--config", path.display()))
     });
-    Ok((config_in(tree)?.unwrap_or_default(), warning))
+    Ok((read_committed_config(tree)?.unwrap_or_default(), warning))
 }
 
 /// Parses the `leeward.yaml` of a tree, if it has one.
-// RENAME: read_committed_config
-pub fn config_in(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
+pub fn read_committed_config(tree: &Tree<'_>) -> anyhow::Result<Option<Config>> {
     let Some((name, text)) = config_text(tree)? else { return Ok(None) };
     Ok(Some(Config::parse(&text).with_context(|| format!("failed to read config `{name}`"))?))
 }
 
 /// Returns `leeward.yaml` for a command that only shows live state. An invalid file is ignored, with a warning.
 pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
-    match config_in(tree) {
+    match read_committed_config(tree) {
         Ok(config) => (config.unwrap_or_default(), None),
         Err(error) => {
-            let message = redact::text(&format!("configured contexts are ignored: {error:#}"));
+            let message = redact::url_credentials(&format!("configured contexts are ignored: {error:#}"));
             (Config::default(), Some(Finding::warn("context-ignored", message)))
         }
     }
@@ -74,7 +73,7 @@ pub fn config_or_warning(tree: &Tree<'_>) -> (Config, Option<Finding>) {
 /// Refuses a file that is not text, and a tree with two configuration files.
 pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, String)>> {
     let mut names = Vec::new();
-    for name in config::FILES {
+    for name in config::CONFIG_FILE_NAMES {
         if tree.entry(name)?.is_some() {
             names.push(name);
         }
@@ -96,7 +95,7 @@ pub fn config_text(tree: &Tree<'_>) -> anyhow::Result<Option<(&'static str, Stri
 /// Returns the path of the work tree's `leeward.yaml` if it has uncommitted changes or is missing from the base.
 pub fn uncommitted_config(repository: &Repository, base: &Tree<'_>) -> anyhow::Result<Option<PathBuf>> {
     let Some((name, path)) = find_work_tree_config(repository) else { return Ok(None) };
-    let is_committed = base.entry(name)?.is_some() && !repository.is_changed(name);
+    let is_committed = base.entry(name)?.is_some() && !repository.has_uncommitted_changes(name);
     Ok(if is_committed { None } else { Some(path) })
 }
 
@@ -110,7 +109,7 @@ pub(crate) fn work_tree_config_with_target(repository: &Repository, target: &str
 /// Returns the name and path of the work tree's `leeward.yaml`. The path is relative if it is in the current directory.
 fn find_work_tree_config(repository: &Repository) -> Option<(&'static str, PathBuf)> {
     let work_tree = repository.work_tree()?;
-    let name = config::FILES.into_iter().find(|name| work_tree.join(name).is_file())?;
+    let name = config::CONFIG_FILE_NAMES.into_iter().find(|name| work_tree.join(name).is_file())?;
     let relative = Path::new(name);
     let path = work_tree.join(name);
     let is_in_current_dir =

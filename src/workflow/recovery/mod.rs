@@ -31,7 +31,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 
-use crate::builder::{Builder, Built};
+use crate::builder::{BuildOutput, Builder};
 use crate::discovery::Root;
 use crate::git::{Base, Repository, Tree};
 use crate::model::cluster::ClusterId;
@@ -62,19 +62,19 @@ use selection::incident::resolve_incident;
 use selection::target::choose_target;
 
 pub use base::fleet::load_fleet;
-pub use base::incidents::placed;
+pub use base::incidents::is_overlay_folder;
 pub use base::misplaced_overlay::describe_misplaced;
 pub use base::root::read_clusters;
-pub use config::{ConfigFile, config_in, config_or_warning, config_text, uncommitted_config};
+pub use config::{ConfigFile, config_or_warning, config_text, read_committed_config, uncommitted_config};
 pub use direct::DirectOptions;
-pub use evidence::bounds::{Bounds, bounds};
-pub use inputs::rules;
+pub use evidence::bounds::{BackupBounds, find_backup_bounds};
+pub use inputs::resolve_operator_rules;
 pub use plain_folder::build_manifests;
 pub use report::{RecoveryOutcome, build_report, plan_refusal};
 pub use request::{IncidentOptions, RecoveryRequest, SavedVerdict, SelectionOptions, TargetOptions};
 pub(crate) use sanitize::sanitize_line;
-pub use selection::clusters::one_cluster;
-pub use selection::diagnosis::Diagnosis;
+pub use selection::clusters::select_one_cluster;
+pub use selection::diagnosis::SavedDiagnosis;
 pub use selection::outage::storages_in_use;
 pub use selection::undecided::{MissingOption, PossibleAnswer, Question, Undecided};
 pub use suggestions::{RecoveryFlags, command_after_merge, pull_request_follow_up};
@@ -102,7 +102,7 @@ pub struct Recovery {
     /// The findings that do not belong to the plan of one cluster.
     findings: Vec<Finding>,
     /// The roots of the planned clusters, with their build output in the base.
-    roots: Vec<(Root, Built)>,
+    roots: Vec<(Root, BuildOutput)>,
     /// The other roots that read a changed file.
     neighbours: Neighbours,
     /// `None` if the plan is refused.
@@ -187,7 +187,7 @@ pub fn recover(repository: &Repository, request: &RecoveryRequest, now: Timestam
     })
 }
 
-fn keep_planned_roots(roots: BTreeMap<RepoPath, BuiltRoot>, plan: &Plan) -> Vec<(Root, Built)> {
+fn keep_planned_roots(roots: BTreeMap<RepoPath, BuiltRoot>, plan: &Plan) -> Vec<(Root, BuildOutput)> {
     let planned = group_by_root(plan);
     roots
         .into_values()

@@ -20,7 +20,7 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(
     let first_chunk = chunks.next().unwrap_or_default();
     let mut jobs = Vec::new();
     for chunk in chunks {
-        jobs.push((repository.twin()?, builder.twin(), chunk));
+        jobs.push((repository.reopen_for_thread()?, builder.fork(), chunk));
     }
     let work = |repository: &Repository, builder: &Builder, chunk: &[T]| {
         Ok::<_, anyhow::Error>(work(&repository.tree(&base.commit)?, builder, chunk))
@@ -40,7 +40,7 @@ pub(crate) fn map_in_parallel<T: Sync, R: Send>(
     });
     let mut results = first_results?;
     for (thread_builder, chunk_results) in thread_results {
-        builder.take_in(thread_builder);
+        builder.merge_fork(thread_builder);
         results.extend(chunk_results?);
     }
     Ok(results)

@@ -13,7 +13,7 @@ use crate::plan::ClusterPlan;
 use crate::redact::{self, Redactor, secret_values};
 use crate::render::overlay::ActivationMethod;
 use crate::render::proof::CONDITIONS;
-use crate::report::{self, BaseLine, ClusterReport, FileLine, PlanReport, Proof, RefusalLine};
+use crate::report::{self, BuildProof, ClusterReport, FileLine, PlanReport, RefusalLine, RevisionLine};
 
 /// The result of the `plan` and `propose` workflows.
 pub struct RecoveryOutcome {
@@ -28,8 +28,8 @@ impl RecoveryOutcome {
     /// Also records the failure in the report.
     pub fn new(mut report: PlanReport, failure: Option<Failure>) -> Self {
         report.refusal = failure.as_ref().map(|failure| RefusalLine {
-            error: redact::text(&failure.fact),
-            hint: failure.hint.clone().map(|hint| hint.redacted(redact::text)),
+            error: redact::url_credentials(&failure.message),
+            hint: failure.hint.clone().map(|hint| hint.redacted(redact::url_credentials)),
         });
 
         Self { report, failure, notes: Vec::new() }
@@ -52,9 +52,9 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
     let (files, proof) = match &recovery.proven {
         Some(proven) => (
             describe_files(proven),
-            Proof::Holds { conditions: CONDITIONS.len(), unbuilt: recovery.neighbours.findings.len() },
+            BuildProof::Holds { conditions: CONDITIONS.len(), unbuilt: recovery.neighbours.findings.len() },
         ),
-        None => (Vec::new(), Proof::NotTried),
+        None => (Vec::new(), BuildProof::NotTried),
     };
     let mut report = PlanReport {
         incident: recovery.plan.incident.to_string(),
@@ -62,8 +62,8 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
         stage: recovery.plan.stage,
         storage: recovery.storage.clone(),
         target: recovery.target.clone(),
-        reason: redact::text(&reason.unwrap_or_default()),
-        base: BaseLine { name: recovery.base.name.clone(), commit: recovery.base.commit.id.clone() },
+        reason: redact::url_credentials(&reason.unwrap_or_default()),
+        base: RevisionLine { name: recovery.base.name.clone(), commit: recovery.base.commit.id.clone() },
         builder: recovery.builder.describe(),
         clusters,
         clock: recovery.clock.clone(),
@@ -84,7 +84,7 @@ pub fn build_report(recovery: &Recovery, request: &RecoveryRequest) -> PlanRepor
 
 /// Warns if the build used a version of kustomize that leeward was not tested with.
 fn warn_unknown_builder(recovery: &Recovery) -> Option<Finding> {
-    let program = recovery.builder.foreign()?;
+    let program = recovery.builder.unknown_program()?;
     Some(Finding::warn("builder-version", format!("built by {program}")).hint("install `kustomize` 5.8.1"))
 }
 
@@ -93,13 +93,14 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
     let name = recovery.cluster_names[index].clone();
     let proven = recovery.proven.as_ref();
     let activated = proven.map(|proven| &proven.clusters[index]);
-    let diff = activated
-        .map(|activated| report::unified(&redactor.yaml(&activated.before), &redactor.yaml(&activated.after), &name));
+    let diff = activated.map(|activated| {
+        report::unified_diff(&redactor.redact_yaml(&activated.before), &redactor.redact_yaml(&activated.after), &name)
+    });
     let unplanned = IncidentState { action: recovery.plan.action, stage: recovery.plan.stage, is_pitr_paused: false };
     ClusterReport {
         stage_number: plan.state.unwrap_or(unplanned).step_and_total(),
         from: plan.incident.as_ref().map(|incident| incident.from.storages.clone()).unwrap_or_default(),
-        changes: plan.effect.iter().map(|change| change.with_texts(&|text| redactor.text(text))).collect(),
+        changes: plan.effect.iter().map(|change| change.map_strings(&|text| redactor.redact(text))).collect(),
         unchanged_schedules: {
             let is_unchanged = |schedule: &&Schedule| plan.desired.schedule(&schedule.name) == Some(*schedule);
             plan.cluster.backup.schedules.iter().filter(is_unchanged).map(|schedule| schedule.name.clone()).collect()
@@ -107,7 +108,7 @@ fn build_cluster_report(recovery: &Recovery, index: usize, plan: &ClusterPlan) -
         is_refused: plan.is_refused(),
         findings: redact_findings(&plan.findings, &redactor),
         activation: activated.map(describe_activation),
-        diff: redactor.text(&diff.unwrap_or_default()),
+        diff: redactor.redact(&diff.unwrap_or_default()),
         cluster: name,
     }
 }
@@ -121,7 +122,7 @@ fn create_redactor(recovery: &Recovery, index: usize, plan: &ClusterPlan) -> Red
 }
 
 fn redact_findings(findings: &[Finding], redactor: &Redactor) -> Vec<Finding> {
-    findings.iter().map(|finding| Finding { fact: redactor.text(&finding.fact), ..finding.clone() }).collect()
+    findings.iter().map(|finding| Finding { message: redactor.redact(&finding.message), ..finding.clone() }).collect()
 }
 
 fn describe_activation(activated: &ActivatedCluster) -> String {
@@ -164,8 +165,8 @@ pub fn plan_refusal(recovery: &Recovery, request: &RecoveryRequest) -> Option<Fa
         }
     }
 
-    let reason = finding.map(|finding| format!("{}: {}", finding.id, finding.fact)).unwrap_or_default();
-    let message = format!("the recovery of {} is refused: {reason}", report::few(&refused_names));
+    let reason = finding.map(|finding| format!("{}: {}", finding.id, finding.message)).unwrap_or_default();
+    let message = format!("the recovery of {} is refused: {reason}", report::abbreviate_list(&refused_names));
     let hint = if accepted.is_empty() {
         finding.and_then(|finding| finding.hint.clone())
     } else {

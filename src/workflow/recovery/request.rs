@@ -3,14 +3,14 @@
 use jiff::civil::Date;
 
 use super::config::ConfigFile;
-use super::selection::diagnosis::Diagnosis;
+use super::selection::diagnosis::SavedDiagnosis;
 use super::suggestions::RecoveryFlags;
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::incident::{Action, Stage};
 use crate::model::target::Target;
 use crate::model::version::Version;
-use crate::plan::Scope;
+use crate::plan::StorageScope;
 use crate::render::overlay::ActivationMethod;
 use crate::report::VerdictReport;
 use crate::workflow::{BuildOptions, RepositoryOptions};
@@ -30,10 +30,10 @@ pub struct RecoveryRequest {
     /// The activation methods to try, in order.
     pub methods: &'static [ActivationMethod],
     pub operator_version: Option<Version>,
-    pub diagnosis: Option<Diagnosis>,
+    pub diagnosis: Option<SavedDiagnosis>,
     pub verdicts: Vec<SavedVerdict>,
     /// The API server on which to look for Backups.
-    pub access: Option<Access>,
+    pub access: Option<KubeOptions>,
     /// The flags that repeat this request in a suggested command.
     pub flags: RecoveryFlags,
 }
@@ -47,7 +47,7 @@ pub struct SelectionOptions {
     pub exclude: Vec<String>,
     /// The storage that failed, or that a planned move leaves.
     pub storage: Option<String>,
-    pub scope: Scope,
+    pub scope: StorageScope,
 }
 
 /// The new destination or credentials of the backups.

@@ -1,6 +1,6 @@
 //! Makes untrusted text safe to put into messages and commits.
 
-use crate::redact::masked_lines;
+use crate::redact::redact_lines;
 
 /// Returns `text` on one line with secrets redacted. Control, zero-width and bidirectional characters become spaces.
 pub(crate) fn sanitize_line(text: &str) -> String {
@@ -8,5 +8,5 @@ pub(crate) fn sanitize_line(text: &str) -> String {
         c.is_control()
             || matches!(c, '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}')
     };
-    masked_lines(text).replace(is_invisible, " ").split_whitespace().collect::<Vec<_>>().join(" ")
+    redact_lines(text).replace(is_invisible, " ").split_whitespace().collect::<Vec<_>>().join(" ")
 }

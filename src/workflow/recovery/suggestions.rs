@@ -4,7 +4,7 @@ use std::path::Path;
 
 use super::Recovery;
 use super::request::RecoveryRequest;
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::lifecycle::{self, BackupEvidence, NextStep, Rollout};
 use crate::model::cluster::ClusterId;
 use crate::plan::ClusterPlan;
@@ -46,7 +46,7 @@ impl RecoveryRequest {
         for cluster in clusters {
             selection = selection.flag("--cluster", cluster);
         }
-        selection.redact(&redact::text);
+        selection.redact(&redact::url_credentials);
 
         self.start_command(Subcommand::Propose, &self.repository).append(&self.flags.stage).append(&selection)
     }
@@ -60,7 +60,7 @@ impl RecoveryRequest {
             .optional_flag("--repo", repo)
             .optional_flag("--base", repository.base.as_ref())
             .optional_flag("--config", config.map(|file| file.path.display()));
-        sources.redact(&redact::text);
+        sources.redact(&redact::url_credentials);
 
         SuggestedCommand::leeward(subcommand).append(&sources).append(&self.flags.settings)
     }
@@ -102,7 +102,7 @@ fn verify_command(
     recovery: &Recovery,
     plan: &ClusterPlan,
     repository: &RepositoryOptions,
-    access: Option<&Access>,
+    access: Option<&KubeOptions>,
 ) -> Option<SuggestedCommand> {
     let step = step_after_merge(plan)?;
     if step == NextStep::Done {

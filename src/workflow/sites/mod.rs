@@ -6,24 +6,24 @@
 mod observe;
 
 use crate::failure::Failure;
-use crate::fleet::{Fleet, Mismatch, ServerFacts};
-use crate::kubernetes::{Access, Cluster as KubeClient, How, Wanted};
+use crate::fleet::{Fleet, IdentityMismatch, ServerFacts};
+use crate::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
 use crate::model::cluster::ClusterId;
 use crate::model::config::Config;
 use crate::model::observed::ClusterState;
 pub use observe::{Observation, Observations, Unobserved, observe};
 
 /// Returns the access to a cluster's API server: its configured context, or else the one that the flags select.
-pub fn access_for(config: &Config, id: &ClusterId, flags: &Access) -> Access {
+pub fn access_for(config: &Config, id: &ClusterId, flags: &KubeOptions) -> KubeOptions {
     let context = config.context(id).map(str::to_owned).or_else(|| flags.context.clone());
-    Access { context, ..flags.clone() }
+    KubeOptions { context, ..flags.clone() }
 }
 
 /// Returns the access for a command that works on one cluster.
 ///
 /// # Errors
 /// Refuses a `--context` that contradicts `leeward.yaml`.
-pub fn access_for_single(fleet: &Fleet, id: &ClusterId, flags: &Access) -> Result<Access, Failure> {
+pub fn access_for_single(fleet: &Fleet, id: &ClusterId, flags: &KubeOptions) -> Result<KubeOptions, Failure> {
     if let Some(context) = &flags.context {
         let checked = fleet.check_context(id, Some(context));
         checked.map_err(|mismatch| mismatch.to_failure(id, &format!("context `{context}`")))?;
@@ -33,9 +33,14 @@ pub fn access_for_single(fleet: &Fleet, id: &ClusterId, flags: &Access) -> Resul
 }
 
 /// Checks that `live`, which was read through `client`, is the cluster `id` and not one with the same name.
-pub fn check_identity(fleet: &Fleet, id: &ClusterId, client: &KubeClient, live: &ClusterState) -> Result<(), Mismatch> {
-    let wanted: Vec<Wanted> =
-        fleet.controller_objects(id).into_iter().map(|id| Wanted { id, how: How::Whole }).collect();
+pub fn check_identity(
+    fleet: &Fleet,
+    id: &ClusterId,
+    client: &KubeClient,
+    live: &ClusterState,
+) -> Result<(), IdentityMismatch> {
+    let wanted: Vec<ReadRequest> =
+        fleet.controller_objects(id).into_iter().map(|id| ReadRequest { id, detail: ReadDetail::Whole }).collect();
     let controllers = client.read(&wanted);
 
     fleet.check_identity(id, ServerFacts { context: client.context(), cluster: live, controllers: &controllers })
@@ -45,5 +50,5 @@ pub fn check_identity(fleet: &Fleet, id: &ClusterId, client: &KubeClient, live: 
 pub fn find_live(client: &KubeClient, namespace: &str, name: &str) -> Option<ClusterState> {
     let wanted = observe::cluster_request(namespace, name);
     let (_, reading) = client.read(&[wanted]).pop_first()?;
-    reading.found().map(ClusterState::read)
+    reading.found().map(ClusterState::from_value)
 }

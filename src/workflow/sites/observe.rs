@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{access_for, check_identity};
-use crate::failure::{Failure, outside, refused};
+use crate::failure::{Failure, external, refused};
 use crate::fleet::{Fleet, context_hint};
-use crate::kubernetes::{Access, Cluster as KubeClient, How, Listed, Listing, Wanted};
+use crate::kubernetes::{KubeClient, KubeOptions, ListRequest, ListResult, ReadDetail, ReadRequest};
 use crate::model::cluster::ClusterId;
-use crate::model::live::{Reading, Trouble};
+use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::suggestion::{Hint, placeholder};
@@ -56,22 +56,22 @@ impl Observation {
 ///
 /// # Errors
 /// Refuses a kubeconfig or context that the flags name and that cannot be used.
-pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyhow::Result<Observations> {
+pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &KubeOptions) -> anyhow::Result<Observations> {
     let mut by_context: BTreeMap<Option<String>, Vec<&ClusterId>> = BTreeMap::new();
     for id in ids {
         by_context.entry(access_for(fleet.config(), id, flags).context).or_default().push(id);
     }
     // A mistake in the flags is reported even if no cluster depends on them.
-    if flags.context.is_some() || (ids.is_empty() && flags.is_named()) {
+    if flags.context.is_some() || (ids.is_empty() && flags.is_explicit()) {
         by_context.entry(flags.context.clone()).or_default();
     }
 
     let mut observations = Observations::default();
     for (context, ids) in by_context {
-        let is_selected = flags.is_named() && flags.context == context;
+        let is_selected = flags.is_explicit() && flags.context == context;
         // `--kubeconfig` alone has to cover every configured context, but their API servers may be down.
-        let must_be_valid = is_selected || (flags.is_named() && flags.context.is_none());
-        match KubeClient::connect(&Access { context, ..flags.clone() }) {
+        let must_be_valid = is_selected || (flags.is_explicit() && flags.context.is_none());
+        match KubeClient::connect(&KubeOptions { context, ..flags.clone() }) {
             Ok(client) => {
                 if !ids.is_empty() || is_selected {
                     observations.servers.push(client.describe());
@@ -90,8 +90,8 @@ pub fn observe(fleet: &Fleet, ids: &BTreeSet<ClusterId>, flags: &Access) -> anyh
     Ok(observations)
 }
 
-pub(super) fn cluster_request(namespace: &str, name: &str) -> Wanted {
-    Wanted { id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name), how: How::Whole }
+pub(super) fn cluster_request(namespace: &str, name: &str) -> ReadRequest {
+    ReadRequest { id: ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, namespace, name), detail: ReadDetail::Whole }
 }
 
 /// Reads clusters from one API server.
@@ -107,12 +107,15 @@ impl SiteReader<'_> {
         let names: BTreeSet<(&str, &str)> =
             ids.iter().filter_map(|id| Some((id.namespace.as_deref()?, id.name.as_str()))).collect();
         let namespaces: BTreeSet<&str> = names.iter().map(|(namespace, _)| *namespace).collect();
-        let requests: Vec<Wanted> = names.iter().map(|(namespace, name)| cluster_request(namespace, name)).collect();
-        let listings: Vec<Listing> =
-            namespaces.iter().map(|namespace| Listing::within(PXC_GROUP, "v1", BACKUP_KIND, namespace)).collect();
+        let requests: Vec<ReadRequest> =
+            names.iter().map(|(namespace, name)| cluster_request(namespace, name)).collect();
+        let listings: Vec<ListRequest> = namespaces
+            .iter()
+            .map(|namespace| ListRequest::in_namespace(PXC_GROUP, "v1", BACKUP_KIND, namespace))
+            .collect();
 
         let (readings, lists) = self.client.read_and_list(&requests, &listings);
-        let lists: BTreeMap<&str, Listed> = namespaces.into_iter().zip(lists).collect();
+        let lists: BTreeMap<&str, ListResult> = namespaces.into_iter().zip(lists).collect();
 
         let observe_one = |id: &ClusterId| {
             let Some(namespace) = id.namespace.as_deref() else {
@@ -124,13 +127,13 @@ impl SiteReader<'_> {
         ids.iter().map(|&id| (id.clone(), observe_one(id))).collect()
     }
 
-    fn interpret(&self, id: &ClusterId, reading: &Reading, listed: &Listed) -> Observation {
+    fn interpret(&self, id: &ClusterId, reading: &ReadResult, listed: &ListResult) -> Observation {
         let server = self.client.describe();
         let state = match reading {
-            Reading::Found(object) => Ok(ClusterState::read(object)),
-            Reading::Unread(error) => Err(self.request_failed(error)),
-            Reading::Absent(_) => {
-                let failure = refused(format!("`{}` is not in {server}", id.short())).hint(context_hint(id));
+            ReadResult::Found(object) => Ok(ClusterState::from_value(object)),
+            ReadResult::Unread(error) => Err(self.request_failed(error)),
+            ReadResult::Absent(_) => {
+                let failure = refused(format!("`{}` is not in {server}", id.namespaced_name())).hint(context_hint(id));
                 Err(failure.into())
             }
         };
@@ -148,7 +151,7 @@ impl SiteReader<'_> {
             (_, Err(error)) => Err(self.request_failed(error)),
             (_, Ok(objects)) => {
                 let version = state.as_ref().map(|live| live.cr_version.as_str()).unwrap_or_default();
-                let in_namespace = BackupObject::read_all(objects, version);
+                let in_namespace = BackupObject::from_namespace_list(objects, version);
                 Ok(in_namespace.into_iter().filter(|backup| backup.cluster == id.name).collect())
             }
         };
@@ -156,8 +159,8 @@ impl SiteReader<'_> {
         Observation { state, backups }
     }
 
-    fn request_failed(&self, error: &Trouble) -> Unobserved {
-        let failure = Failure { hint: error.hint.clone(), ..outside(&error.fact) };
+    fn request_failed(&self, error: &RequestError) -> Unobserved {
+        let failure = Failure { hint: error.hint.clone(), ..external(&error.message) };
         Unobserved { is_fatal: self.is_selected, ..failure.into() }
     }
 }

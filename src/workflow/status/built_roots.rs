@@ -15,9 +15,9 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Incident;
 use crate::model::path::RepoPath;
 use crate::suggestion::{Subcommand, SuggestedCommand};
-use crate::workflow::errors::causes;
+use crate::workflow::errors::error_messages;
 use crate::workflow::incidents::IncidentRecord;
-use crate::workflow::roots::clusters_of;
+use crate::workflow::roots::load_root_clusters;
 
 #[derive(Default)]
 pub(super) struct BuiltRoots {
@@ -79,7 +79,7 @@ impl BuiltRoots {
     }
 
     fn add_error(&mut self, root: String, error: &anyhow::Error) {
-        self.errors.insert(root, causes(error).join(": "));
+        self.errors.insert(root, error_messages(error).join(": "));
     }
 
     /// Returns a failure for each root that does not build, with the command that reproduces it.
@@ -101,7 +101,7 @@ impl BuiltRoots {
 
     pub(super) fn cluster(&self, incident: &Incident) -> Option<&Cluster> {
         let clusters = self.clusters.get(&incident.cluster.root)?;
-        clusters.iter().find(|cluster| incident.cluster.names(&cluster.id))
+        clusters.iter().find(|cluster| incident.cluster.matches_id(&cluster.id))
     }
 
     /// Returns the id of an incident's cluster as the base builds it, or else as the incident recorded it.
@@ -115,7 +115,7 @@ impl BuiltRoots {
         let count = self.root_counts.get(&namespace_and_name(&id)).copied().unwrap_or(0);
         let is_ambiguous = if self.cluster(incident).is_some() { count > 1 } else { count > 0 };
 
-        if is_ambiguous { id.to_string() } else { id.short() }
+        if is_ambiguous { id.to_string() } else { id.namespaced_name() }
     }
 }
 
@@ -137,7 +137,7 @@ impl<'a> BaseRoots<'a> {
         let tree = repository.tree(&base.commit)?;
         let paths = tree.walk()?;
         let remotes = tree.remote_addresses()?;
-        let roots = discovery::survey(&tree, &paths, &remotes)?.roots;
+        let roots = discovery::discover(&tree, &paths, &remotes)?.roots;
         Ok(Self { tree, paths, remotes, roots })
     }
 
@@ -155,9 +155,9 @@ impl<'a> BaseRoots<'a> {
 
         let mut root = match self.roots.binary_search_by(|root| root.path.cmp(&path)) {
             Ok(index) => self.roots[index].clone(),
-            Err(_) => discovery::named_root(&self.tree, &self.paths, &self.remotes, &path)?,
+            Err(_) => discovery::find_root_at(&self.tree, &self.paths, &self.remotes, &path)?,
         };
         root.restrictor = restrictor.unwrap_or(root.restrictor);
-        clusters_of(&self.tree, &root, builder)
+        load_root_clusters(&self.tree, &root, builder)
     }
 }

@@ -6,7 +6,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::plan::check_added_schedules;
-use crate::report::Standing;
+use crate::report::IncidentGitState;
 use crate::workflow::RepositoryOptions;
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster};
 
@@ -18,12 +18,12 @@ pub(super) fn check_additions(
     repository: &RepositoryOptions,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    let records = records.iter().filter(|record| record.is_active() || record.state == Standing::Superseded);
+    let records = records.iter().filter(|record| record.is_active() || record.state == IncidentGitState::Superseded);
 
     for incident in records.filter_map(|record| record.incident.as_ref()) {
         let Some(cluster) = roots.cluster(incident) else { continue };
         let mut history = merged.get(&incident.cluster.group_key()).cloned().unwrap_or_default();
-        history.retain(|other| other.cluster.names(&cluster.id));
+        history.retain(|other| other.cluster.matches_id(&cluster.id));
 
         for mut finding in check_added_schedules(incident, &cluster.backup, &history) {
             finding.hint = finding.hint.map(|hint| repository.apply_to_hint(hint));
@@ -44,7 +44,7 @@ fn check_shared_location(incident: &Incident, cluster: &Cluster, roots: &BuiltRo
     let mut with_same_name = clusters.iter().filter(|other| other.id.name == cluster.id.name && other.id != cluster.id);
     let conflicting = with_same_name.find(|other| {
         incident.to.storages.iter().chain([&incident.to.binlogs]).any(|name| {
-            let location = |cluster: &Cluster| cluster.backup.storages.get(name).and_then(Storage::place);
+            let location = |cluster: &Cluster| cluster.backup.storages.get(name).and_then(Storage::location);
             other.backup.uses(name) && location(other).is_some() && location(other) == location(cluster)
         })
     })?;

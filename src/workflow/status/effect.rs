@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use super::built_roots::BuiltRoots;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
-use crate::model::incident::{ClusterName, Stage};
-use crate::report::Standing;
+use crate::model::incident::{IncidentCluster, Stage};
+use crate::report::IncidentGitState;
 use crate::verify;
 use crate::workflow::incidents::IncidentRecord;
-use crate::workflow::reverted::{self, Reverted};
+use crate::workflow::reverted::{self, HarmfulRevert};
 
 /// Marks the merged incidents whose overlay has no effect, whose cluster is gone, or whose root does not build.
 pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &BuiltRoots) {
@@ -19,12 +19,12 @@ pub(super) fn mark_ineffective(records: &mut [IncidentRecord], roots: &BuiltRoot
         let root = &incident.cluster.root;
 
         let (state, detail) = if let Some(cluster) = roots.cluster(incident) {
-            let Some(reason) = verify::missing(incident, &cluster.backup) else { continue };
-            (Standing::WithoutEffect, format!("but {reason}"))
+            let Some(reason) = verify::find_missing_change(incident, &cluster.backup) else { continue };
+            (IncidentGitState::WithoutEffect, format!("but {reason}"))
         } else if roots.clusters.contains_key(root) {
-            (Standing::ClusterGone, format!("`{root}` no longer has this cluster"))
+            (IncidentGitState::ClusterGone, format!("`{root}` no longer has this cluster"))
         } else {
-            (Standing::EffectUnknown, format!("cannot tell whether it is in effect: `{root}` does not build"))
+            (IncidentGitState::EffectUnknown, format!("cannot tell whether it is in effect: `{root}` does not build"))
         };
 
         record.state = state;
@@ -43,8 +43,8 @@ pub(super) fn drop_ended_by_failback(records: &mut Vec<IncidentRecord>) {
         .collect();
 
     records.retain(|record| match &record.incident {
-        Some(incident) if record.state == Standing::TakenOut => {
-            !ClusterName::matching_ids(&incident.cluster.id()).iter().any(|id| failed_back.contains(id))
+        Some(incident) if record.state == IncidentGitState::TakenOut => {
+            !IncidentCluster::matching_ids(&incident.cluster.id()).iter().any(|id| failed_back.contains(id))
         }
         _ => true,
     });
@@ -57,21 +57,23 @@ pub(super) fn check_reverts(records: &mut [IncidentRecord], roots: &BuiltRoots) 
     for record in records {
         let Some(incident) = record.before_revert.take() else { continue };
         let Some(cluster) = roots.cluster(&incident) else { continue };
-        let keeps_earlier_stage = record.state != Standing::TakenOut;
-        let Some(harm) = verify::undone(&incident, &cluster.backup, keeps_earlier_stage) else { continue };
+        let keeps_earlier_stage = record.state != IncidentGitState::TakenOut;
+        let Some(harm) = verify::describe_revert_effects(&incident, &cluster.backup, keeps_earlier_stage) else {
+            continue;
+        };
 
         let cluster = roots.cluster_display_name(&incident);
         let incident = record.before_revert.insert(incident);
-        harmful.push(Reverted { incident, is_left: keeps_earlier_stage, cluster, harm });
+        harmful.push(HarmfulRevert { incident, keeps_earlier_stage, cluster, harm });
     }
 
     // The report already has a next command for each incident, so the warnings need no hints.
-    reverted::findings(&harmful).into_iter().map(|finding| Finding { hint: None, ..finding }).collect()
+    reverted::revert_warnings(&harmful).into_iter().map(|finding| Finding { hint: None, ..finding }).collect()
 }
 
 /// Returns whether an incident was removed without breaking its cluster. [`check_reverts`] has to run first.
 pub(super) fn was_removed_safely(record: &IncidentRecord, roots: &BuiltRoots) -> bool {
-    record.state == Standing::TakenOut
+    record.state == IncidentGitState::TakenOut
         && record.before_revert.is_none()
         && record.incident.as_ref().is_some_and(|incident| roots.cluster(incident).is_some())
 }

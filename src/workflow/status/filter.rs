@@ -7,7 +7,7 @@ use super::StatusRequest;
 use super::built_roots::BuiltRoots;
 use crate::failure::{Failure, refused};
 use crate::git::{Base, Repository};
-use crate::model::name::{nearest, nearest_cluster};
+use crate::model::name::{closest_cluster_name, closest_name};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::incidents::IncidentRecord;
 
@@ -39,7 +39,7 @@ pub(super) fn retain_requested(
         let needs_roots = !names_without_incident.is_empty() || records.iter().any(|record| record.incident.is_none());
         let roots = if needs_roots { BuiltRoots::build_all(repository, base, request)? } else { BuiltRoots::default() };
 
-        let exists = |name: &str| roots.clusters.values().flatten().any(|cluster| cluster.id.is_named(name));
+        let exists = |name: &str| roots.clusters.values().flatten().any(|cluster| cluster.id.matches_selector(name));
         if let Some(name) = names_without_incident.iter().find(|name| !exists(name)) {
             let error = unknown_cluster_error(name, &roots, records);
             if roots.errors.is_empty() {
@@ -55,13 +55,16 @@ pub(super) fn retain_requested(
 }
 
 fn has_incident(records: &[IncidentRecord], cluster_name: &str) -> bool {
-    records.iter().filter_map(|record| record.incident.as_ref()).any(|incident| incident.cluster.is_named(cluster_name))
+    records
+        .iter()
+        .filter_map(|record| record.incident.as_ref())
+        .any(|incident| incident.cluster.matches_selector(cluster_name))
 }
 
 /// Returns whether a record can be about this cluster. An unreadable file can be about any cluster of its root.
 fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots) -> bool {
     if let Some(incident) = &record.incident {
-        return incident.cluster.is_named(cluster_name);
+        return incident.cluster.matches_selector(cluster_name);
     }
 
     // A full cluster name starts with `<root>:`.
@@ -71,7 +74,7 @@ fn may_belong_to(record: &IncidentRecord, cluster_name: &str, roots: &BuiltRoots
     }
 
     match roots.clusters.get(record.root()) {
-        Some(clusters) => clusters.iter().any(|cluster| cluster.id.is_named(cluster_name)),
+        Some(clusters) => clusters.iter().any(|cluster| cluster.id.matches_selector(cluster_name)),
         // The root was not built, so it can have any cluster.
         None => true,
     }
@@ -85,10 +88,12 @@ fn unknown_cluster_error(name: &str, roots: &BuiltRoots, records: &[IncidentReco
     }
 
     let mut known: BTreeSet<String> = roots.clusters.values().flatten().map(|cluster| cluster.id.to_string()).collect();
-    known.extend(records.iter().filter_map(|record| record.incident.as_ref()).map(|incident| incident.cluster.shown()));
+    known.extend(
+        records.iter().filter_map(|record| record.incident.as_ref()).map(|incident| incident.cluster.to_selector()),
+    );
     let known: Vec<&str> = known.iter().map(String::as_str).collect();
 
-    match nearest_cluster(name, &known) {
+    match closest_cluster_name(name, &known) {
         Some(similar) => {
             refused(format!("{message} (known: `{}`)", known.join("`, `"))).hint(Hint::flag("--cluster", similar))
         }
@@ -103,7 +108,7 @@ fn ensure_incident_exists(records: &[IncidentRecord], id: &str) -> Result<(), Fa
     }
 
     let message = format!("no incident `{}` in the base or on a branch of leeward", id.escape_debug());
-    Err(match nearest(id, known.iter().copied()).or(known.first().copied()) {
+    Err(match closest_name(id, known.iter().copied()).or(known.first().copied()) {
         Some(similar) => {
             refused(format!("{message} (known: `{}`)", known.join("`, `"))).hint(Hint::flag("--incident", similar))
         }

@@ -9,16 +9,16 @@ use super::built_roots::BuiltRoots;
 use super::live::LiveClusters;
 use super::next::CommandContext;
 use super::pull_requests::PullRequests;
-use crate::diagnose::clock::{self, ClockFacts, Replaced};
+use crate::diagnose::clock::{self, ClockFacts, ReplacedSchedule};
 use crate::git::{Base, Repository};
 use crate::lifecycle::{IncidentState, has_resume_stage};
-use crate::model::backup::{Backup, Schedule};
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::redact;
 use crate::report::{ClockReport, IncidentLine, LiveLine, ProposedLine};
 use crate::workflow::incidents::{IncidentRecord, IncidentsByCluster, ProposedBranch};
-use crate::workflow::recovery::bounds;
+use crate::workflow::recovery::find_backup_bounds;
 
 /// Everything that `status` has read.
 pub(super) struct StatusSources<'a> {
@@ -54,11 +54,11 @@ impl StatusSources<'_> {
             incident: record.id.clone(),
             cluster,
             action: incident.map(|incident| incident.action),
-            standing: record.state,
-            fact: redact::text(&record.message),
+            git_state: record.state,
+            fact: redact::url_credentials(&record.message),
             stage: incident.map(|incident| incident.stage),
             stages: if incident.is_some_and(has_resume_stage) { 2 } else { 1 },
-            cause: redact::text(&incident.map(describe_cause).unwrap_or_default()),
+            cause: redact::url_credentials(&incident.map(describe_cause).unwrap_or_default()),
             opened_at: incident.map(|incident| incident.opened_at.clone()),
             age_seconds: opened_at.map(|opened_at| self.now.duration_since(opened_at).as_secs().max(0)),
             from: incident.map(|incident| incident.from.storages.clone()).unwrap_or_default(),
@@ -84,7 +84,7 @@ impl StatusSources<'_> {
             return Ok(None);
         }
 
-        let limits = bounds(&self.repository, &self.base.commit, (&record.folder, incident))?;
+        let limits = find_backup_bounds(&self.repository, &self.base.commit, &record.folder, incident)?;
         let Some(mut line) = self.live.report_line(incident, &self.roots, &limits) else { return Ok(None) };
         if !line.old_backups.is_empty() {
             let cluster = self.roots.cluster_display_name(incident);
@@ -102,7 +102,7 @@ impl StatusSources<'_> {
             branch: branch.name.clone(),
             is_abandoned: branch.is_abandoned(),
             commit: branch.tip.id.clone(),
-            at: self.repository.made_at(&branch.tip)?.to_string(),
+            at: self.repository.commit_time(&branch.tip)?.to_string(),
             compare_url: if pull_request.is_none() { self.pull_requests.compare_url(&branch.name) } else { None },
             pull_request,
         })
@@ -116,36 +116,46 @@ impl StatusSources<'_> {
         let (live_cluster, live_backups) = self.live.clock_inputs(cluster, record).unzip();
 
         let spec = live_cluster.and_then(|live| live.backup().ok()).unwrap_or_else(|| cluster.backup.clone());
-        let configured_expiry = live_cluster.map_or(cluster.binlog_expiry, |live| BinlogExpiry::read(&live.value));
+        let configured_expiry =
+            live_cluster.map_or(cluster.binlog_expiry, |live| BinlogExpiry::from_cluster(&live.value));
         let binlog_expiry = self.request.binlog_expiry.unwrap_or(configured_expiry);
         let original_storage_works = incident.action == Action::Move || incident.stage == Stage::Failback;
 
         let inputs = ClockFacts {
-            failed: if original_storage_works { &[] } else { &incident.from.storages },
+            failed_storages: if original_storage_works { &[] } else { &incident.from.storages },
             bucket: self.request.bucket_rules,
             replaced: record.merged_at.map(|time| self.replaced_schedules(incident, &spec, time)).unwrap_or_default(),
             is_paused: cluster.is_paused,
             live: live_backups,
-            ..ClockFacts::of_git(self.now, &spec, binlog_expiry)
+            ..ClockFacts::from_git(self.now, &spec, binlog_expiry)
         };
-        Some(ClockReport::of(&clock::read(&inputs), &self.roots.cluster_display_name(incident)))
+        Some(ClockReport::new(&clock::compute(&inputs), &self.roots.cluster_display_name(incident)))
     }
 
     /// Returns the schedules that the incident replaced when it was merged.
-    fn replaced_schedules(&self, incident: &Incident, spec: &Backup, merged_at: Timestamp) -> Vec<Replaced> {
+    fn replaced_schedules(
+        &self,
+        incident: &Incident,
+        spec: &BackupSpec,
+        merged_at: Timestamp,
+    ) -> Vec<ReplacedSchedule> {
         if incident.action == Action::Rotate {
             return Vec::new();
         }
 
         let mut replaced = Vec::new();
         for moved in &incident.schedules {
-            let Some(current) = spec.schedule(&moved.now) else { continue };
-            let name = self.earlier_rename(incident, &moved.was).unwrap_or(&moved.was);
+            let Some(current) = spec.schedule(&moved.new_name) else { continue };
+            let name = self.earlier_rename(incident, &moved.original_name).unwrap_or(&moved.original_name);
 
             if spec.schedule(name).is_none() {
                 let previous =
-                    Schedule { name: name.to_owned(), storage: moved.storage_was.clone(), ..current.clone() };
-                replaced.push(Replaced { was: previous, by: moved.now.clone(), until: merged_at });
+                    Schedule { name: name.to_owned(), storage: moved.original_storage.clone(), ..current.clone() };
+                replaced.push(ReplacedSchedule {
+                    original: previous,
+                    replacement: moved.new_name.clone(),
+                    replaced_at: merged_at,
+                });
             }
         }
 
@@ -161,7 +171,7 @@ impl StatusSources<'_> {
             .filter(|other| other.cluster.is_same_cluster(&incident.cluster) && other.opened_at < incident.opened_at)
             .max_by_key(|other| &other.opened_at)?;
 
-        previous.schedules.iter().find(|moved| moved.was == schedule).map(|moved| moved.now.as_str())
+        previous.schedules.iter().find(|moved| moved.original_name == schedule).map(|moved| moved.new_name.as_str())
     }
 }
 

@@ -10,10 +10,10 @@ use crate::discovery;
 use crate::git::{Base, Repository};
 use crate::model::finding::Finding;
 use crate::model::incident::EXPIRY_ANNOTATION;
-use crate::report::few;
+use crate::report::abbreviate_list;
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::RepositoryOptions;
-use crate::workflow::declared_clusters::Known;
+use crate::workflow::declared_clusters::DeclaredClusters;
 
 pub(super) const FINDING_ID: &str = "key-expires";
 
@@ -30,18 +30,18 @@ pub(super) fn find_expiring_keys(
     // A text search avoids building all clusters. It omits the prefix, because a JSON patch writes the slash as `~1`.
     let tree = repository.tree(&base.commit)?;
     let (_, annotation_name) = EXPIRY_ANNOTATION.split_once('/').unwrap_or_default();
-    if !discovery::mentions(&tree, &tree.walk()?, annotation_name)? {
+    if !discovery::any_manifest_contains(&tree, &tree.walk()?, annotation_name)? {
         return Ok(Vec::new());
     }
 
-    let declared = Known::read(&options.path, options.base.as_deref())?;
+    let declared = DeclaredClusters::read(&options.path, options.base.as_deref())?;
     let mut clusters_by_key: BTreeMap<(Date, &str), Vec<String>> = BTreeMap::new();
     for cluster in &declared.clusters {
         for storage in cluster.backup.storages.values().filter(|storage| cluster.backup.uses(&storage.name)) {
             if let Some(annotation) = storage.value["annotations"][EXPIRY_ANNOTATION].as_str()
                 && let Ok(expiry) = annotation.parse()
             {
-                clusters_by_key.entry((expiry, &storage.name)).or_default().push(declared.shown(&cluster.id));
+                clusters_by_key.entry((expiry, &storage.name)).or_default().push(declared.display_name(&cluster.id));
             }
         }
     }
@@ -56,7 +56,7 @@ pub(super) fn find_expiring_keys(
             _ => continue,
         };
 
-        let message = format!("the key of `{storage}` {ends}: {}", few(&clusters));
+        let message = format!("the key of `{storage}` {ends}: {}", abbreviate_list(&clusters));
         let replace_key = SuggestedCommand::leeward(Subcommand::Key)
             .flag("--storage", storage)
             .flag("--credentials", placeholder("FILE"));

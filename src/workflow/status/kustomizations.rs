@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::discovery::{CreatedKustomization, SurveyedTree};
+use crate::discovery::{CreatedKustomization, IndexedTree};
 use crate::git::{Base, Repository};
 use crate::kustomize::files::Files as _;
 use crate::model::finding::Finding;
@@ -40,7 +40,7 @@ pub(super) fn find_incomplete(
         return Ok(Vec::new());
     }
 
-    let discovered = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+    let discovered = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
     let mut findings = Vec::new();
     for created in merged {
         findings.extend(created.check_complete(&discovered)?);
@@ -48,10 +48,9 @@ pub(super) fn find_incomplete(
 
     for ((branch, _), created) in proposed {
         for finding in created.check_complete(&discovered)?.into_iter().chain(created.check_entries_exist(&tree)?) {
-            let message = format!("update `{branch}` before you merge it: {}", finding.fact);
+            let message = format!("update `{branch}` before you merge it: {}", finding.message);
             // A target that was given by flags is not stored, so the command cannot be printed.
-            findings
-                .push(Finding { fact: message, ..finding }.hint("repeat the `propose` command that wrote the branch"));
+            findings.push(Finding { message, ..finding }.hint("repeat the `propose` command that wrote the branch"));
         }
     }
     Ok(findings)

@@ -9,21 +9,21 @@ use jiff::Timestamp;
 
 use super::StatusRequest;
 use super::built_roots::BuiltRoots;
-use crate::diagnose::clock::Live;
+use crate::diagnose::clock::LiveBackupState;
 use crate::failure::Failure;
 use crate::fleet::Fleet;
 use crate::git::Tree;
-use crate::kubernetes::Access;
-use crate::model::backup::Backup;
+use crate::kubernetes::KubeOptions;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::observed::{BackupObject, ClusterState};
 use crate::report::{LiveBackup, LiveLine};
 use crate::suggestion::{Arguments, placeholder};
-use crate::verify::{self, Proof};
+use crate::verify::{self, ProofCriteria};
 use crate::workflow::incidents::IncidentRecord;
-use crate::workflow::recovery::{Bounds, config_or_warning, load_fleet};
+use crate::workflow::recovery::{BackupBounds, config_or_warning, load_fleet};
 use crate::workflow::sites::{Observation, Observations, Unobserved, observe};
 
 const MAX_LISTED_BACKUPS: usize = 3;
@@ -34,7 +34,7 @@ pub(super) struct LiveClusters {
     pub(super) servers: Option<String>,
     /// Set if `leeward.yaml` is invalid.
     pub(super) config_warning: Option<Finding>,
-    access: Access,
+    access: KubeOptions,
     fleet: Fleet,
     clusters: BTreeMap<ClusterId, Observation>,
 }
@@ -65,7 +65,7 @@ impl LiveClusters {
     /// Returns the first read error that should fail the command.
     pub(super) fn failure(&self) -> Option<Failure> {
         let failure = &self.clusters.values().flat_map(read_errors).find(|error| error.is_fatal)?.failure;
-        Some(Failure { fact: format!("failed to read the cluster: {}", failure.fact), ..failure.clone() })
+        Some(Failure { message: format!("failed to read the cluster: {}", failure.message), ..failure.clone() })
     }
 
     /// Returns `--context` and `--kubeconfig` for a suggested command about an incident's cluster. A context from
@@ -82,7 +82,12 @@ impl LiveClusters {
             .optional_flag("--kubeconfig", self.access.kubeconfig.as_deref().map(Path::display))
     }
 
-    pub(super) fn report_line(&self, incident: &Incident, roots: &BuiltRoots, bounds: &Bounds) -> Option<LiveLine> {
+    pub(super) fn report_line(
+        &self,
+        incident: &Incident,
+        roots: &BuiltRoots,
+        bounds: &BackupBounds,
+    ) -> Option<LiveLine> {
         let observation = self.clusters.get(&roots.cluster_id(incident))?;
         let declared = roots.cluster(incident);
         let live = observation.state.as_ref().ok();
@@ -96,11 +101,11 @@ impl LiveClusters {
             .iter()
             .filter(|backup| incident.from.storages.contains(&backup.storage) && is_unused(&backup.storage));
 
-        let has_change = |spec: &Backup| verify::missing(incident, spec).is_none();
+        let has_change = |spec: &BackupSpec| verify::find_missing_change(incident, spec).is_none();
         let is_ahead_of_git =
             live_spec.as_ref().is_some_and(has_change) && declared.is_some_and(|cluster| !has_change(&cluster.backup));
 
-        let mut errors: Vec<String> = read_errors(observation).map(|error| error.failure.fact.clone()).collect();
+        let mut errors: Vec<String> = read_errors(observation).map(|error| error.failure.message.clone()).collect();
         errors.dedup();
 
         Some(LiveLine {
@@ -120,7 +125,7 @@ impl LiveClusters {
         &'a self,
         cluster: &'a Cluster,
         record: &IncidentRecord,
-    ) -> Option<(&'a ClusterState, Live<'a>)> {
+    ) -> Option<(&'a ClusterState, LiveBackupState<'a>)> {
         let observation = self.clusters.get(&cluster.id)?;
         let backups = observation.backups.as_ref().ok()?;
         let state = observation.state.as_ref().ok()?;
@@ -128,10 +133,18 @@ impl LiveClusters {
 
         // New schedules start to run with the merge. The opening time is only a fallback.
         let started_at = record.merged_at.or_else(|| incident.opened_at.parse::<Timestamp>().ok());
-        let renamed = incident.schedules.iter().filter(|moved| moved.now != moved.was);
-        let start_times = renamed.filter_map(|moved| Some((moved.now.clone(), started_at?))).collect();
+        let renamed = incident.schedules.iter().filter(|moved| moved.new_name != moved.original_name);
+        let start_times = renamed.filter_map(|moved| Some((moved.new_name.clone(), started_at?))).collect();
 
-        Some((state, Live { cluster: &cluster.id.name, backups, begun: start_times, is_paused: state.is_paused }))
+        Some((
+            state,
+            LiveBackupState {
+                cluster: &cluster.id.name,
+                backups,
+                schedule_starts: start_times,
+                is_paused: state.is_paused,
+            },
+        ))
     }
 }
 
@@ -144,19 +157,19 @@ fn find_confirming_backup(
     backups: &[&BackupObject],
     incident: &Incident,
     cluster: &Cluster,
-    bounds: &Bounds,
+    bounds: &BackupBounds,
 ) -> Option<String> {
-    let storages = incident.homes();
-    let criteria = Proof {
+    let storages = incident.destination_storages();
+    let criteria = ProofCriteria {
         incident: &incident.id,
         cluster: &incident.cluster.name,
         storages: &storages,
         since: bounds.since,
-        change: &bounds.change,
-        home: &cluster.backup,
+        change_digest: &bounds.change,
+        spec: &cluster.backup,
     };
 
-    backups.iter().find(|backup| criteria.is_given_by(backup)).map(|backup| backup.meta.name.clone())
+    backups.iter().find(|backup| criteria.is_met_by(backup)).map(|backup| backup.meta.name.clone())
 }
 
 fn backup_line(backup: &BackupObject) -> LiveBackup {

@@ -23,11 +23,11 @@ use super::{BuildOptions, RepositoryOptions};
 use crate::diagnose::clock::BucketRules;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::kustomize::restrict::Restrictor;
 use crate::model::binlog::BinlogExpiry;
 use crate::model::finding::Finding;
-use crate::report::{FindingLine, Standing, StatusReport};
+use crate::report::{FindingLine, IncidentGitState, StatusReport};
 use crate::suggestion::SuggestedCommand;
 use built_roots::BuiltRoots;
 use incident_line::StatusSources;
@@ -46,7 +46,7 @@ pub(crate) struct StatusRequest {
     /// Overrides the load restrictor of every root.
     pub(crate) restrictor: Option<Restrictor>,
     /// `None` leaves out the live state of the clusters.
-    pub(crate) access: Option<Access>,
+    pub(crate) access: Option<KubeOptions>,
     pub(crate) pull_requests: PullRequestLookup,
     pub(crate) bucket_rules: BucketRules,
     /// Overrides the binlog expiry in the clusters' configuration.
@@ -74,7 +74,7 @@ pub(crate) fn read_status(request: &StatusRequest, now: Timestamp) -> anyhow::Re
 
     let roots = BuiltRoots::build_for_incidents(&repository, &base, &records, request);
     let build_failures = roots.failures(&request.repository.path, &base);
-    findings.extend(build_failures.iter().map(|failure| Finding::warn("root-unbuildable", failure.fact.clone())));
+    findings.extend(build_failures.iter().map(|failure| Finding::warn("root-unbuildable", failure.message.clone())));
 
     effect::mark_ineffective(&mut records, &roots);
     findings.extend(drift::check_additions(&records, &merged, &roots, &request.repository));
@@ -104,14 +104,14 @@ pub(crate) fn read_status(request: &StatusRequest, now: Timestamp) -> anyhow::Re
         at: now.to_string(),
         incidents,
         left_out: filtered.hidden_incidents,
-        findings: findings.iter().map(FindingLine::of).collect(),
+        findings: findings.iter().map(FindingLine::new).collect(),
     };
 
     Ok(StatusOutcome { report, failure, notes: sources.roots.builder_notes })
 }
 
 fn unreadable_file_error(records: &[IncidentRecord], request: &StatusRequest) -> Option<Failure> {
-    let record = records.iter().find(|record| record.state == Standing::Unreadable)?;
+    let record = records.iter().find(|record| record.state == IncidentGitState::Unreadable)?;
     let history = SuggestedCommand::git("log").switch("--").operand(record.incident_file());
     Some(refused(record.message.clone()).hint(request.repository.apply_to(history)))
 }

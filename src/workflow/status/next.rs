@@ -3,7 +3,7 @@
 use crate::lifecycle::{self, BackupEvidence, IncidentState, NextStep, Rollout};
 use crate::model::incident::Stage;
 use crate::plan::repair_command;
-use crate::report::Standing;
+use crate::report::IncidentGitState;
 use crate::suggestion::Subcommand::{Backups, Build, Diagnose, Preview, Propose, Status, Verify};
 use crate::suggestion::{Arguments, SuggestedCommand};
 use crate::workflow::RepositoryOptions;
@@ -59,7 +59,7 @@ impl CommandContext<'_> {
             }
             NextStep::Diagnose => {
                 let name = &incident.cluster;
-                let recorded = if name.namespace.is_empty() { name.shown() } else { name.id().short() };
+                let recorded = if name.namespace.is_empty() { name.to_selector() } else { name.id().namespaced_name() };
                 SuggestedCommand::leeward(Diagnose).flag("--cluster", self.cluster.unwrap_or(&recorded))
             }
             NextStep::Done => return None,
@@ -81,16 +81,16 @@ fn rollout(record: &IncidentRecord, confirmed_backup: Option<&str>) -> Option<Ro
         record.proposed.as_ref().is_some_and(|branch| branch.stage == stage && !branch.is_abandoned());
 
     Some(match record.state {
-        Standing::Proposed | Standing::Abandoned => Rollout::Proposed,
-        Standing::InBase if record.proposed.is_some() => Rollout::Proposed,
-        Standing::InBase if confirmed_backup.is_some() => Rollout::Merged(BackupEvidence::OnCurrentStorage),
-        Standing::InBase => Rollout::Merged(BackupEvidence::Unknown),
-        Standing::Edited | Standing::WithoutEffect if is_repair_proposed => Rollout::Proposed,
-        Standing::Edited | Standing::WithoutEffect => Rollout::Drifted,
-        Standing::EffectUnknown => Rollout::Unbuildable,
-        Standing::Superseded => Rollout::Superseded,
-        Standing::TakenOut if record.before_revert.is_some() => Rollout::Reverted,
-        Standing::TakenOut | Standing::ClusterGone => Rollout::Removed,
-        Standing::Unreadable => return None,
+        IncidentGitState::Proposed | IncidentGitState::Abandoned => Rollout::Proposed,
+        IncidentGitState::InBase if record.proposed.is_some() => Rollout::Proposed,
+        IncidentGitState::InBase if confirmed_backup.is_some() => Rollout::Merged(BackupEvidence::OnCurrentStorage),
+        IncidentGitState::InBase => Rollout::Merged(BackupEvidence::Unknown),
+        IncidentGitState::Edited | IncidentGitState::WithoutEffect if is_repair_proposed => Rollout::Proposed,
+        IncidentGitState::Edited | IncidentGitState::WithoutEffect => Rollout::Drifted,
+        IncidentGitState::EffectUnknown => Rollout::Unbuildable,
+        IncidentGitState::Superseded => Rollout::Superseded,
+        IncidentGitState::TakenOut if record.before_revert.is_some() => Rollout::Reverted,
+        IncidentGitState::TakenOut | IncidentGitState::ClusterGone => Rollout::Removed,
+        IncidentGitState::Unreadable => return None,
     })
 }

@@ -4,17 +4,17 @@
 use jiff::Timestamp;
 
 use super::{StatusOutcome, StatusRequest, key_expiry, read_status};
-use crate::discovery::SurveyedTree;
+use crate::discovery::IndexedTree;
 use crate::failure::hint_of;
 use crate::git::Repository;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Level;
 use crate::redact;
-use crate::report::{Overview, StatusReport, Unread};
+use crate::report::{Overview, OverviewError, StatusReport};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
-use crate::workflow::errors::causes;
+use crate::workflow::errors::error_messages;
 use crate::workflow::recovery::storages_in_use;
-use crate::workflow::roots::clusters_of;
+use crate::workflow::roots::load_root_clusters;
 
 /// The ids of the findings that are shown even if no incident is open.
 const URGENT_FINDINGS: [&str; 2] = [key_expiry::FINDING_ID, "kustomization-incomplete"];
@@ -31,12 +31,12 @@ pub(crate) fn read_overview(mut request: StatusRequest, now: Timestamp) -> Overv
 
     try_read_overview(&request, now).unwrap_or_else(|error| {
         OverviewOutcome::Summary(Overview {
-            is_known: false,
+            are_incidents_known: false,
             clusters: 0,
             storages: Vec::new(),
             unmanaged: Vec::new(),
-            ending: Vec::new(),
-            unread: vec![to_read_error(&error)],
+            expiring_keys: Vec::new(),
+            read_errors: vec![to_read_error(&error)],
             next: suggest_diagnosis(&[], &request),
         })
     })
@@ -46,13 +46,13 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
     let StatusOutcome { report, failure, mut notes } = read_status(request, now)?;
     if !report.incidents.is_empty() {
         if let Some(failure) = failure {
-            notes.insert(0, failure.fact);
+            notes.insert(0, failure.message);
         }
         return Ok(OverviewOutcome::Incidents { report, notes });
     }
 
     let BaseClusters { mut clusters, unmanaged, mut errors } = read_clusters(request)?;
-    errors.extend(failure.map(|failure| Unread { fact: failure.fact, hint: failure.hint }));
+    errors.extend(failure.map(|failure| OverviewError { message: failure.message, hint: failure.hint }));
 
     // Clusters without backups count only if there are no others.
     let has_backups = |cluster: &Cluster| !cluster.backup.storages.is_empty();
@@ -62,12 +62,12 @@ fn try_read_overview(request: &StatusRequest, now: Timestamp) -> anyhow::Result<
 
     let urgent = report.findings.iter().filter(|finding| URGENT_FINDINGS.iter().any(|id| finding.id == *id));
     Ok(OverviewOutcome::Summary(Overview {
-        is_known: true,
+        are_incidents_known: true,
         clusters: clusters.len(),
         storages: storages_in_use(&clusters.iter().collect::<Vec<_>>()),
         unmanaged,
-        ending: urgent.map(|finding| finding.fact.clone()).collect(),
-        unread: errors,
+        expiring_keys: urgent.map(|finding| finding.message.clone()).collect(),
+        read_errors: errors,
         next: suggest_diagnosis(&clusters, request),
     }))
 }
@@ -78,10 +78,10 @@ fn suggest_diagnosis(clusters: &[Cluster], request: &StatusRequest) -> Vec<Hint>
     let mut hints = Vec::new();
 
     if let Some((first, others)) = clusters.split_first() {
-        let is_unique = others.iter().all(|other| other.id.short() != first.id.short());
-        let name = if is_unique { first.id.short() } else { first.id.to_string() };
+        let is_unique = others.iter().all(|other| other.id.namespaced_name() != first.id.namespaced_name());
+        let name = if is_unique { first.id.namespaced_name() } else { first.id.to_string() };
         let command = request.repository.apply_to(diagnose.clone().flag("--cluster", name));
-        hints.push(Hint::from(command).redacted(redact::text));
+        hints.push(Hint::from(command).redacted(redact::url_credentials));
     }
 
     hints.push(diagnose.operand(placeholder("FILE")).into());
@@ -92,7 +92,7 @@ struct BaseClusters {
     clusters: Vec<Cluster>,
     /// Descriptions of the clusters that leeward cannot change.
     unmanaged: Vec<String>,
-    errors: Vec<Unread>,
+    errors: Vec<OverviewError>,
 }
 
 fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
@@ -100,15 +100,16 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
     let base = repository.base(request.repository.base.as_deref())?;
     let tree = repository.tree(&base.commit)?;
 
-    let inventory = SurveyedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
-    let unmanaged = inventory.unmanaged.iter().map(|cluster| redact::text(&cluster.to_string())).collect();
-    let problems = inventory.survey.findings.into_iter().filter(|finding| finding.level != Level::Note);
-    let mut errors: Vec<_> = problems.map(|finding| Unread { fact: finding.fact, hint: finding.hint }).collect();
+    let inventory = IndexedTree::read(&tree, &tree.walk()?, &tree.remote_addresses()?)?.inventory(&[])?;
+    let unmanaged = inventory.unmanaged.iter().map(|cluster| redact::url_credentials(&cluster.to_string())).collect();
+    let problems = inventory.discovery.findings.into_iter().filter(|finding| finding.level != Level::Note);
+    let mut errors: Vec<_> =
+        problems.map(|finding| OverviewError { message: finding.message, hint: finding.hint }).collect();
 
     let builder = request.build.create_builder();
     let mut clusters = Vec::new();
-    for root in inventory.survey.roots {
-        match clusters_of(&tree, &root, &builder) {
+    for root in inventory.discovery.roots {
+        match load_root_clusters(&tree, &root, &builder) {
             Ok(built) => clusters.extend(built),
             Err(error) => {
                 let error = error.context(format!("failed to read the clusters of `{}`", root.path));
@@ -120,12 +121,12 @@ fn read_clusters(request: &StatusRequest) -> anyhow::Result<BaseClusters> {
     Ok(BaseClusters { clusters, unmanaged, errors })
 }
 
-fn to_read_error(error: &anyhow::Error) -> Unread {
+fn to_read_error(error: &anyhow::Error) -> OverviewError {
     let hint = hint_of(error).map(|hint| match hint {
         // Flags need a subcommand.
         Hint::Flags(flags) => SuggestedCommand::leeward(Subcommand::Status).append(flags).into(),
         other => other.clone(),
     });
 
-    Unread { fact: causes(error).join(": "), hint }
+    OverviewError { message: error_messages(error).join(": "), hint }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::failure::Failure;
-use crate::forge::{self, Forge, Marker, PullRequest, State};
+use crate::forge::{self, Forge, Marker, PullRequest, PullRequestState};
 use crate::git::{Base, Repository};
 use crate::model::name::IncidentId;
-use crate::report::{PullRequestLine, Standing};
-use crate::workflow::errors::outside;
-use crate::workflow::forges::{self, state_word};
+use crate::report::{IncidentGitState, PullRequestLine};
+use crate::workflow::errors::to_external_failure;
+use crate::workflow::forges::{self, state_name};
 use crate::workflow::incidents::{IncidentRecord, branch_name};
 
 pub(crate) struct PullRequestLookup {
@@ -18,7 +18,7 @@ pub(crate) struct PullRequestLookup {
     /// `None` selects the default remote.
     pub(crate) remote: Option<String>,
     /// `None` detects the forge from the remote's address.
-    pub(crate) forge: Option<forge::Kind>,
+    pub(crate) forge: Option<forge::ForgeKind>,
     pub(crate) timeout: Duration,
 }
 
@@ -43,7 +43,7 @@ impl PullRequests {
         if let Err(error) = pull_requests.load(repository, base, records, lookup)
             && lookup.is_enabled
         {
-            pull_requests.failure = Some(outside(&error));
+            pull_requests.failure = Some(to_external_failure(&error));
         }
 
         pull_requests
@@ -56,9 +56,9 @@ impl PullRequests {
         records: &[IncidentRecord],
         lookup: &PullRequestLookup,
     ) -> anyhow::Result<()> {
-        let remote = repository.remote_for(lookup.remote.as_deref(), lookup.timeout)?;
-        let project = forges::project(&remote, lookup.forge)?;
-        let base_branch = remote.bare(&base.name);
+        let remote = repository.open_remote(lookup.remote.as_deref(), lookup.timeout)?;
+        let project = forges::detect_project(&remote, lookup.forge)?;
+        let base_branch = remote.short_branch_name(&base.name);
 
         for branch in records.iter().filter_map(|record| record.proposed.as_ref()) {
             self.compare_urls.insert(branch.name.clone(), project.compare_url(base_branch, &branch.name));
@@ -94,7 +94,7 @@ impl PullRequests {
 
     pub(super) fn report_line(&self, branch: &str) -> Option<PullRequestLine> {
         let PullRequest { number, url, state, .. } = self.by_branch.get(branch)?;
-        Some(PullRequestLine { number: *number, url: url.clone(), state: state_word(state).to_owned() })
+        Some(PullRequestLine { number: *number, url: url.clone(), state: state_name(state).to_owned() })
     }
 
     /// Returns the web page on which the user can open a pull request for a branch.
@@ -106,13 +106,14 @@ impl PullRequests {
     pub(super) fn mark_closed(&self, records: &mut [IncidentRecord]) {
         for record in records {
             let Some(branch) = &mut record.proposed else { continue };
-            let Some(PullRequest { number, state: State::Closed, .. }) = self.by_branch.get(&branch.name) else {
+            let Some(PullRequest { number, state: PullRequestState::Closed, .. }) = self.by_branch.get(&branch.name)
+            else {
                 continue;
             };
             branch.is_pull_request_closed = true;
 
-            if matches!(record.state, Standing::Proposed | Standing::Abandoned) {
-                record.state = Standing::Abandoned;
+            if matches!(record.state, IncidentGitState::Proposed | IncidentGitState::Abandoned) {
+                record.state = IncidentGitState::Abandoned;
                 record.append_to_message(&format!("pull request {number} was closed"));
             } else {
                 let detail = format!("pull request {number} of {} was closed", branch.name);

@@ -7,13 +7,13 @@ use serde_json::Value;
 
 use super::BackupSelection;
 use super::reader::{PollReader, is_transient};
-use crate::kubernetes::Created;
-use crate::model::live::{Reading, Reason, Trouble};
+use crate::kubernetes::CreateOutcome;
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState, ClusterState, JobState};
 use crate::report::BackupLine;
 use crate::suggestion::{Hint, placeholder};
-use crate::verify::{self, Choice, ExpectedChange, Followed, Making, Pods};
+use crate::verify::{self, BackupChoice, BackupCreation, BackupPods, ExpectedChange, FollowedBackup};
 
 pub(super) const BACKUP_CONTAINER: &str = "xtrabackup";
 
@@ -22,7 +22,7 @@ pub(super) struct BackupTracker<'a> {
     live_cluster: &'a ClusterState,
     /// All Backup objects of the namespace.
     listed: &'a [Value],
-    choice: Choice,
+    choice: BackupChoice,
 }
 
 impl<'a> BackupTracker<'a> {
@@ -35,9 +35,9 @@ impl<'a> BackupTracker<'a> {
         already_followed: Option<&str>,
     ) -> Self {
         let choice = match selection.name().or(already_followed) {
-            Some(name) => Choice::Follow(name.to_owned()),
-            None if *selection == BackupSelection::Test => change.test_backup().choose(listed, Making::Asked),
-            None => change.test_backup().choose(listed, Making::NotAsked),
+            Some(name) => BackupChoice::Follow(name.to_owned()),
+            None if *selection == BackupSelection::Test => change.test_backup().choose(listed, BackupCreation::Allowed),
+            None => change.test_backup().choose(listed, BackupCreation::NotAllowed),
         };
 
         Self { change, live_cluster, listed, choice }
@@ -46,26 +46,28 @@ impl<'a> BackupTracker<'a> {
     /// Returns the name of the Backup that this run waits for, unless it has yet to be created.
     pub(super) fn existing_name(&self) -> Option<&str> {
         match &self.choice {
-            Choice::Follow(name) | Choice::Await { earlier: name, .. } => Some(name),
-            Choice::Make(_) | Choice::None => None,
+            BackupChoice::Follow(name) | BackupChoice::Await { earlier: name, .. } => Some(name),
+            BackupChoice::Create(_) | BackupChoice::None => None,
         }
     }
 
     /// Returns the state of the chosen Backup, or `None` if it has to be created and `may_create` is false.
-    pub(super) fn follow_or_create(&self, reader: &mut PollReader<'_>, may_create: bool) -> Option<Followed> {
+    pub(super) fn follow_or_create(&self, reader: &mut PollReader<'_>, may_create: bool) -> Option<FollowedBackup> {
         let new_name = match &self.choice {
-            Choice::None => return Some(Followed::NotAsked(self.change.storages.to_vec(), self.change.merged_at)),
-            Choice::Follow(name) => {
+            BackupChoice::None => {
+                return Some(FollowedBackup::NotRequested(self.change.storages.to_vec(), self.change.merged_at));
+            }
+            BackupChoice::Follow(name) => {
                 return Some(match self.find_listed(name) {
                     Some(object) => self.follow(reader, object),
-                    None => Followed::Absent(reader.namespace.to_owned(), name.clone()),
+                    None => FollowedBackup::Absent(reader.namespace.to_owned(), name.clone()),
                 });
             }
-            Choice::Await { earlier, next } => match self.follow_outdated(reader, earlier) {
+            BackupChoice::Await { earlier, next } => match self.follow_outdated(reader, earlier) {
                 Some(outdated) => return Some(outdated),
                 None => next,
             },
-            Choice::Make(name) => name,
+            BackupChoice::Create(name) => name,
         };
 
         may_create.then(|| self.create(reader, new_name))
@@ -75,81 +77,86 @@ impl<'a> BackupTracker<'a> {
         self.listed.iter().find(|object| object["metadata"]["name"] == name)
     }
 
-    fn follow(&self, reader: &mut PollReader<'_>, object: &Value) -> Followed {
-        let backup = BackupObject::read(object);
-        if let Some(reason) = self.change.proof_criteria().stray(&backup) {
-            return Followed::Stray(reader.namespace.to_owned(), format!("`{}` {reason}", backup.meta.name));
+    fn follow(&self, reader: &mut PollReader<'_>, object: &Value) -> FollowedBackup {
+        let backup = BackupObject::from_value(object);
+        if let Some(reason) = self.change.proof_criteria().unrelated_reason(&backup) {
+            return FollowedBackup::Unrelated(reader.namespace.to_owned(), format!("`{}` {reason}", backup.meta.name));
         }
 
         reader.watch(&reader.object_id(PXC_GROUP, BACKUP_KIND, &backup.meta.name), object);
-        let pods =
-            if backup.state == BackupState::Succeeded { Pods::default() } else { self.read_pods(reader, &backup) };
-        Followed::There(Box::new(backup), pods)
+        let pods = if backup.state == BackupState::Succeeded {
+            BackupPods::default()
+        } else {
+            self.read_pods(reader, &backup)
+        };
+        FollowedBackup::Found(Box::new(backup), pods)
     }
 
     /// Follows a running test backup for an earlier version of the change. Returns `None` if it is certain to fail.
-    fn follow_outdated(&self, reader: &mut PollReader<'_>, name: &str) -> Option<Followed> {
+    fn follow_outdated(&self, reader: &mut PollReader<'_>, name: &str) -> Option<FollowedBackup> {
         let object = self.find_listed(name)?;
-        let backup = BackupObject::read(object);
+        let backup = BackupObject::from_value(object);
         let pods = self.read_pods(reader, &backup);
-        if pods.ill.iter().any(|failure| failure.is_sure) {
+        if pods.failing.iter().any(|failure| failure.is_permanent) {
             return None;
         }
 
         reader.watch(&reader.object_id(PXC_GROUP, BACKUP_KIND, name), object);
-        Some(Followed::Earlier(Box::new(backup), pods))
+        Some(FollowedBackup::Earlier(Box::new(backup), pods))
     }
 
-    fn create(&self, reader: &mut PollReader<'_>, name: &str) -> Followed {
+    fn create(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
         let test_backup = self.change.test_backup();
         let has_storage = self.live_cluster.backup().is_ok_and(|spec| spec.storages.contains_key(test_backup.storage));
         if !has_storage {
-            let error =
-                Trouble::new(Reason::Rejected, format!("the live cluster has no storage `{}`", test_backup.storage));
-            return Followed::NotMade(error.hint(Hint::flag("--storage", placeholder("NAME"))));
+            let error = RequestError::new(
+                ErrorReason::Rejected,
+                format!("the live cluster has no storage `{}`", test_backup.storage),
+            );
+            return FollowedBackup::CreationFailed(error.hint(Hint::flag("--storage", placeholder("NAME"))));
         }
 
-        let (id, manifest) = test_backup.object(name);
+        let (id, manifest) = test_backup.manifest(name);
         match reader.client.create(&id, &manifest) {
-            Ok(Created::Now(object)) => {
+            Ok(CreateOutcome::Created(object)) => {
                 reader.watch(&id, &object);
-                Followed::There(Box::new(BackupObject::read(&object)), Pods::default())
+                FollowedBackup::Found(Box::new(BackupObject::from_value(&object)), BackupPods::default())
             }
-            Ok(Created::Before) => self.follow_concurrent(reader, name),
+            Ok(CreateOutcome::AlreadyExists) => self.follow_concurrent(reader, name),
             // The Backup may exist despite the error. In that case the next poll finds it by its label.
             Err(error) if is_transient(&error) => {
                 reader.record_error(&error);
-                Followed::Unheard(name.to_owned(), error)
+                FollowedBackup::CreationUnconfirmed(name.to_owned(), error)
             }
-            Err(error) => Followed::NotMade(error),
+            Err(error) => FollowedBackup::CreationFailed(error),
         }
     }
 
     /// Follows a Backup that another run created after the Backups were listed.
-    fn follow_concurrent(&self, reader: &mut PollReader<'_>, name: &str) -> Followed {
+    fn follow_concurrent(&self, reader: &mut PollReader<'_>, name: &str) -> FollowedBackup {
         match reader.get_uncached(&reader.object_id(PXC_GROUP, BACKUP_KIND, name)) {
-            Reading::Found(object) if object["spec"]["pxcCluster"] == self.change.desired.name() => {
+            ReadResult::Found(object) if object["spec"]["pxcCluster"] == self.change.desired.name() => {
                 self.follow(reader, &object)
             }
-            Reading::Found(_) => Followed::Taken(name.to_owned()),
-            Reading::Absent(_) => Followed::Absent(reader.namespace.to_owned(), name.to_owned()),
-            Reading::Unread(error) => {
+            ReadResult::Found(_) => FollowedBackup::NameTaken(name.to_owned()),
+            ReadResult::Absent(_) => FollowedBackup::Absent(reader.namespace.to_owned(), name.to_owned()),
+            ReadResult::Unread(error) => {
                 reader.record_error(&error);
-                Followed::Unread(format!("Backup `{name}`"), error)
+                FollowedBackup::Unread(format!("Backup `{name}`"), error)
             }
         }
     }
 
-    fn read_pods(&self, reader: &mut PollReader<'_>, backup: &BackupObject) -> Pods {
-        let pods = match reader.list_pods(backup.selector(&self.change.desired.rules)) {
+    fn read_pods(&self, reader: &mut PollReader<'_>, backup: &BackupObject) -> BackupPods {
+        let pods = match reader.list_pods(backup.pod_selector(&self.change.desired.rules)) {
             Ok(pods) => pods,
             Err(error) => {
                 reader.record_error(&error);
-                return Pods { trouble: Some(error), ..Pods::default() };
+                return BackupPods { read_error: Some(error), ..BackupPods::default() };
             }
         };
 
-        let job_id = reader.object_id("batch", "Job", &backup.job());
+        let job_id = reader.object_id("batch", "Job", &backup.job_name());
         let job = reader.get_uncached(&job_id);
         if let Some(job) = job.found() {
             reader.watch(&job_id, job);
@@ -163,22 +170,22 @@ impl<'a> BackupTracker<'a> {
             u32::try_from(count).unwrap_or(u32::MAX)
         };
 
-        Pods {
-            ill: failure.into_iter().collect(),
+        BackupPods {
+            failing: failure.into_iter().collect(),
             failed: count_in_phase("Failed"),
             running: count_in_phase("Running"),
-            tries: job.found().and_then(|job| JobState::read(job).backoff_limit),
-            trouble: None,
+            backoff_limit: job.found().and_then(|job| JobState::from_value(job).backoff_limit),
+            read_error: None,
         }
     }
 }
 
 /// Describes the progress of a backup that is still running.
-pub(super) fn progress_message(followed: &Followed) -> Option<String> {
+pub(super) fn progress_message(followed: &FollowedBackup) -> Option<String> {
     match followed {
-        Followed::There(backup, _) if backup.state.is_over() => None,
-        Followed::There(backup, pods) | Followed::Earlier(backup, pods) => {
-            Some(format!("backup `{}` {}", backup.meta.name, verify::progress(backup, pods)))
+        FollowedBackup::Found(backup, _) if backup.state.is_finished() => None,
+        FollowedBackup::Found(backup, pods) | FollowedBackup::Earlier(backup, pods) => {
+            Some(format!("backup `{}` {}", backup.meta.name, verify::describe_progress(backup, pods)))
         }
         _ => None,
     }

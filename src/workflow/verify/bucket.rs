@@ -5,31 +5,31 @@ use jiff::Timestamp;
 
 use super::VerifyRequest;
 use super::reader::PollReader;
-use crate::kubernetes::How;
+use crate::kubernetes::ReadDetail;
 use crate::model::backup::Storage;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::BackupObject;
-use crate::s3::{Keys, Stored};
+use crate::s3::{S3Credentials, StoredObject};
 use crate::suggestion::Hint;
-use crate::verify::{Destination, Objects, binlog_key_prefix};
+use crate::verify::{BackupDestination, BackupFiles, binlog_key_prefix};
 use crate::workflow::files;
-use crate::workflow::stored_objects::{Lister, count};
+use crate::workflow::stored_objects::{ObjectLister, count_backup_objects};
 
 pub(super) struct BucketAccess {
-    file_keys: Option<Keys>,
+    file_keys: Option<S3Credentials>,
     may_read_secrets: bool,
     /// These are tried last, because they may belong to another storage.
-    environment_keys: Option<Keys>,
+    environment_keys: Option<S3Credentials>,
     ca_pem: Option<Vec<u8>>,
 }
 
 impl BucketAccess {
     pub(super) fn load(request: &VerifyRequest) -> anyhow::Result<Self> {
         Ok(Self {
-            file_keys: request.credentials_file.as_deref().map(files::keys).transpose()?,
-            may_read_secrets: request.secrets == Some(How::Whole),
-            environment_keys: files::keys_of_environment(),
-            ca_pem: files::certificates(request.ca_file.as_deref())?,
+            file_keys: request.credentials_file.as_deref().map(files::read_keys).transpose()?,
+            may_read_secrets: request.secrets == Some(ReadDetail::Whole),
+            environment_keys: files::keys_from_environment(),
+            ca_pem: files::read_ca_file(request.ca_file.as_deref())?,
         })
     }
 
@@ -40,18 +40,18 @@ impl BucketAccess {
         backup: &BackupObject,
         storage: &Storage,
         now: Timestamp,
-    ) -> Objects {
+    ) -> BackupFiles {
         if storage.kind() == "filesystem" {
-            return Objects::OnVolume;
+            return BackupFiles::OnVolume;
         }
 
-        let Some(destination) = Destination::parse(&backup.destination) else {
-            return Objects::Unread(Trouble::new(Reason::CannotTell, "its location is not known"));
+        let Some(destination) = BackupDestination::parse(&backup.destination) else {
+            return BackupFiles::Unread(RequestError::new(ErrorReason::CannotTell, "its location is not known"));
         };
 
         match self.list(reader, storage, &destination.path, now) {
-            Ok(objects) => Objects::Counted(count(&objects, &destination.path)),
-            Err(error) => Objects::Unread(error),
+            Ok(objects) => BackupFiles::Counted(count_backup_objects(&objects, &destination.path)),
+            Err(error) => BackupFiles::Unread(error),
         }
     }
 
@@ -60,7 +60,7 @@ impl BucketAccess {
         reader: &PollReader<'_>,
         storage: &Storage,
         now: Timestamp,
-    ) -> Result<Vec<String>, Trouble> {
+    ) -> Result<Vec<String>, RequestError> {
         let objects = self.list(reader, storage, &binlog_key_prefix(storage), now)?;
         Ok(objects.into_iter().map(|object| object.key).collect())
     }
@@ -71,14 +71,14 @@ impl BucketAccess {
         storage: &Storage,
         prefix: &str,
         now: Timestamp,
-    ) -> Result<Vec<Stored>, Trouble> {
-        let lister = Lister {
-            cluster: reader.client,
+    ) -> Result<Vec<StoredObject>, RequestError> {
+        let lister = ObjectLister {
+            client: reader.client,
             namespace: reader.namespace,
             reads_secrets: self.may_read_secrets,
-            keys: self.file_keys.as_ref(),
-            environment: self.environment_keys.as_ref(),
-            pem: self.ca_pem.as_ref(),
+            file_keys: self.file_keys.as_ref(),
+            environment_keys: self.environment_keys.as_ref(),
+            ca_pem: self.ca_pem.as_ref(),
             hint: Hint::flag("--secrets", "values"),
             now,
         };

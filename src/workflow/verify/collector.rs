@@ -5,11 +5,11 @@ use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::reader::PollReader;
-use crate::kubernetes::Run;
-use crate::model::live::{Reason, Trouble};
+use crate::kubernetes::ContainerInstance;
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::observed::{ContainerState, PodState};
 use crate::model::version::Quirk;
-use crate::verify::{self, DesiredCluster, FailingPod, Ill, Newest, STAYS};
+use crate::verify::{self, CollectorFailure, CollectorPod, DesiredCluster, FailingPod, MIN_COLLECTOR_UPTIME};
 
 const COLLECTOR_CONTAINER: &str = "pitr";
 
@@ -28,34 +28,38 @@ pub(super) fn read_newest_pod(
     last_run: &mut Option<ObservedRun>,
     grace_end: Option<Timestamp>,
     now: Timestamp,
-) -> Newest {
+) -> CollectorPod {
     let pods = match reader.list_pods(pod_selector(deployment, desired.name())) {
         Ok(pods) => pods,
         Err(error) => {
             reader.record_error(&error);
-            return Newest::Unread(error);
+            return CollectorPod::Unread(error);
         }
     };
-    let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else { return Newest::None };
+    let Some(pod) = pods.iter().find(|pod| pod.meta.deleted.is_none()) else { return CollectorPod::None };
 
     let is_grace_over = grace_end.is_none_or(|end| now >= end);
-    let to_collector_failure = |failure: FailingPod| Ill {
-        fact: format!("pod {}: {}", failure.pod, failure.fact),
-        is_sure: failure.is_sure && is_grace_over,
+    let to_collector_failure = |failure: FailingPod| CollectorFailure {
+        message: format!("pod {}: {}", failure.pod, failure.message),
+        is_permanent: failure.is_permanent && is_grace_over,
     };
 
     let Some(container) = running_container(pod) else {
-        return Newest::Down(reader.read_pod_failure(pod, COLLECTOR_CONTAINER).map(to_collector_failure));
+        return CollectorPod::Down(reader.read_pod_failure(pod, COLLECTOR_CONTAINER).map(to_collector_failure));
     };
 
     let uptime = measure_uptime(pod, container, last_run, now);
-    if uptime >= STAYS {
-        return Newest::Up { age: uptime, before: None, answered: has_reached_storage(reader, desired, pod) };
+    if uptime >= MIN_COLLECTOR_UPTIME {
+        return CollectorPod::Up {
+            uptime: uptime,
+            previous_failure: None,
+            reached_storage: has_reached_storage(reader, desired, pod),
+        };
     }
 
-    let has_crashed = container.ended.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0);
-    let crash = has_crashed.then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, Run::Previous));
-    Newest::Up { age: uptime, before: crash.map(to_collector_failure), answered: Ok(false) }
+    let has_crashed = container.terminated.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0);
+    let crash = has_crashed.then(|| reader.read_crash(pod, COLLECTOR_CONTAINER, ContainerInstance::Previous));
+    CollectorPod::Up { uptime: uptime, previous_failure: crash.map(to_collector_failure), reached_storage: Ok(false) }
 }
 
 fn running_container(pod: &PodState) -> Option<&ContainerState> {
@@ -67,15 +71,20 @@ fn running_container(pod: &PodState) -> Option<&ContainerState> {
 }
 
 /// Returns whether the collector's log shows a response from the storage.
-fn has_reached_storage(reader: &mut PollReader<'_>, desired: &DesiredCluster, pod: &PodState) -> Result<bool, Trouble> {
-    if desired.rules.has(Quirk::CollectsBlindly) {
+fn has_reached_storage(
+    reader: &mut PollReader<'_>,
+    desired: &DesiredCluster,
+    pod: &PodState,
+) -> Result<bool, RequestError> {
+    if desired.rules.has(Quirk::CollectorSkipsStorageCheck) {
         let message = "up to crVersion 1.13, it does not say whether its storage answers";
-        return Err(Trouble::new(Reason::NotModelled, message));
+        return Err(RequestError::new(ErrorReason::NotModelled, message));
     }
 
-    let log =
-        reader.read_log_tail(pod, COLLECTOR_CONTAINER, Run::Current).inspect_err(|error| reader.record_error(error))?;
-    Ok(verify::has_answer(&log))
+    let log = reader
+        .read_log_tail(pod, COLLECTOR_CONTAINER, ContainerInstance::Current)
+        .inspect_err(|error| reader.record_error(error))?;
+    Ok(verify::has_reached_storage(&log))
 }
 
 /// Returns how long the container has been running. The node's clock may be ahead, so the time since leeward first saw
@@ -92,7 +101,7 @@ fn measure_uptime(
     };
     *last_run = Some(ObservedRun { pod: pod.meta.name.clone(), restarts: container.restarts, first_seen_at });
 
-    let reported_start = container.started_at.or(container.ended_at).unwrap_or(now);
+    let reported_start = container.started_at.or(container.terminated_at).unwrap_or(now);
     now.duration_since(reported_start.min(first_seen_at))
 }
 

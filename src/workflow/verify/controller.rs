@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 
 use super::reader::PollReader;
-use crate::kubernetes::How;
+use crate::kubernetes::ReadDetail;
 use crate::model::object::ObjectId;
 use crate::model::observed::ClusterState;
 use crate::preview;
@@ -16,18 +16,18 @@ pub(super) fn read_controller_and_cluster(
 ) -> Option<ClusterState> {
     // The controller is read first, so that the cluster is at least as new as the revision that it reports.
     for owner in desired.root.owners() {
-        let ids = preview::controllers_wanted(&desired.deployed, Some(&owner.manifest), &reader.cache);
-        reader.load(ids, How::Whole);
+        let ids = preview::controller_objects_to_read(&desired.deployed, Some(&owner.manifest), &reader.cache);
+        reader.load(ids, ReadDetail::Whole);
     }
-    reader.load(flux_source_ids(&reader.cache), How::Whole);
+    reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
 
     let cluster = reader.get(&desired.object_id());
 
     // If Git declares no controller, the metadata of the live cluster may name one.
     if desired.root.owner.is_none() {
-        let ids = preview::controllers_wanted(&desired.deployed, None, &reader.cache);
-        reader.load(ids, How::Whole);
-        reader.load(flux_source_ids(&reader.cache), How::Whole);
+        let ids = preview::controller_objects_to_read(&desired.deployed, None, &reader.cache);
+        reader.load(ids, ReadDetail::Whole);
+        reader.load(flux_source_ids(&reader.cache), ReadDetail::Whole);
     }
 
     let controllers: Vec<ObjectId> =
@@ -37,7 +37,7 @@ pub(super) fn read_controller_and_cluster(
     }
     reader.watch_cached(&desired.object_id());
 
-    cluster.found().map(ClusterState::read)
+    cluster.found().map(ClusterState::from_value)
 }
 
 /// Annotates the cached Flux and Argo CD objects so that they sync now. Returns a note for each of them.
@@ -61,7 +61,7 @@ pub(super) fn request_sync(reader: &PollReader<'_>, now: Timestamp) -> Vec<Strin
             Ok(()) => format!("`{id}` was asked to sync now"),
             Err(error) => {
                 let hint = error.hint.map(|hint| format!(" ({hint})")).unwrap_or_default();
-                format!("`{id}` could not be asked to sync now: {}{hint}", error.fact)
+                format!("`{id}` could not be asked to sync now: {}{hint}", error.message)
             }
         });
     }

@@ -12,16 +12,16 @@ use crate::failure::refused;
 use crate::fleet::Fleet;
 use crate::git::{Commit, Repository, Tree};
 use crate::model::cluster::Cluster;
-use crate::model::incident::ClusterName;
-use crate::model::live::Scope;
+use crate::model::incident::IncidentCluster;
+use crate::model::live::ResourceScope;
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
 use crate::model::version::Version;
-use crate::preview::{self, Deployed};
+use crate::preview::{self, RootChange};
 use crate::suggestion::{Hint, placeholder};
 use crate::verify::{self, Check, DesiredCluster, ExpectedChange, MergedState};
 use crate::workflow::incidents::{Proposal, ProposalQuery};
-use crate::workflow::recovery::{self, config_in, load_fleet};
+use crate::workflow::recovery::{self, load_fleet, read_committed_config};
 use crate::workflow::roots::build_clusters;
 
 pub(super) struct GitSnapshot<'a> {
@@ -55,7 +55,7 @@ impl<'a> GitSnapshot<'a> {
 
         let proposal = Proposal::find(repository, &query, request.access.context.as_deref())?;
         query.incident = Some(proposal.incident().id.clone());
-        query.cluster = Some(proposal.incident().cluster.shown());
+        query.cluster = Some(proposal.incident().cluster.to_selector());
 
         let builder = request.build.create_builder();
         let tree = repository.tree(&proposal.base.commit)?;
@@ -103,13 +103,14 @@ impl<'a> GitSnapshot<'a> {
     /// Checks that the overlay is merged and that the built cluster has its settings.
     pub(super) fn check_merged(&self) -> Check {
         let mut merge = self.proposal.merge.clone();
-        if matches!(merge.state, MergedState::Stands { .. })
-            && let Some(reason) = verify::missing(self.proposal.incident(), &self.desired.cluster.backup)
+        if matches!(merge.state, MergedState::Active { .. })
+            && let Some(reason) = verify::find_missing_change(self.proposal.incident(), &self.desired.cluster.backup)
         {
-            merge.state = MergedState::WithoutEffect { folder: self.proposal.overlay.folder.to_string(), why: reason };
+            merge.state =
+                MergedState::WithoutEffect { folder: self.proposal.overlay.folder.to_string(), reason: reason };
         }
 
-        verify::merged(&merge)
+        verify::check_merged(&merge)
     }
 
     /// Returns whether a commit is known to build the same cluster object as the base.
@@ -141,13 +142,13 @@ fn fetch_if_requested(
     }
 
     let started = Instant::now();
-    let remote = repository.remote_for(request.remote.as_deref(), timeout)?;
-    let revision = remote.start(request.proposal.repository.base.as_deref())?;
+    let remote = repository.open_remote(request.remote.as_deref(), timeout)?;
+    let revision = remote.fetch_proposal_base(request.proposal.repository.base.as_deref())?;
     let base = repository.base(Some(&revision))?;
     query.repository.base = Some(revision);
 
     // A remote that has just timed out is not contacted a second time.
-    if started.elapsed() < timeout && remote.is_at(remote.bare(&base.name), &base.commit)? {
+    if started.elapsed() < timeout && remote.is_branch_at(remote.short_branch_name(&base.name), &base.commit)? {
         return Ok(None);
     }
 
@@ -155,17 +156,17 @@ fn fetch_if_requested(
 }
 
 fn read_base_fleet(tree: &Tree<'_>, builder: &Builder) -> anyhow::Result<Fleet> {
-    load_fleet(tree, builder, config_in(tree)?.unwrap_or_default())
+    load_fleet(tree, builder, read_committed_config(tree)?.unwrap_or_default())
 }
 
 fn build_desired_cluster(
     tree: &Tree<'_>,
-    name: &ClusterName,
+    name: &IncidentCluster,
     request: &VerifyRequest,
     builder: &Builder,
 ) -> anyhow::Result<DesiredCluster> {
     let path = RepoPath::parse(&name.root)?;
-    let mut root = discovery::named_root(tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
+    let mut root = discovery::find_root_at(tree, &tree.walk()?, &tree.remote_addresses()?, &path)?;
     root.restrictor = request.restrictor.unwrap_or(root.restrictor);
 
     let objects = build_clusters(tree, &root, builder)?.objects.into_iter().map(|built| built.object);
@@ -176,17 +177,17 @@ fn build_desired_cluster(
 
     let default_namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
     let substituted = Object { id: object.id.clone(), ..substitute_variables(&object, &root) };
-    let cluster = Cluster::read(&root.path, &substituted, default_namespace)?.context("it is not a cluster")?;
+    let cluster = Cluster::from_object(&root.path, &substituted, default_namespace)?.context("it is not a cluster")?;
     let namespace = cluster.id.namespace.clone().ok_or_else(|| {
         refused(format!("the namespace of `{}` is not known", name.name)).hint("`metadata.namespace` in Git")
     })?;
 
-    let config = config_in(tree)?.unwrap_or_default();
+    let config = read_committed_config(tree)?.unwrap_or_default();
     let operator_version = request.operator_version.as_deref().map(Version::parse).transpose()?;
-    let rules = recovery::rules(operator_version, &config, &cluster)
-        .with_context(|| format!("failed to read `{}`", cluster.id.short()))?;
+    let rules = recovery::resolve_operator_rules(operator_version, &config, &cluster)
+        .with_context(|| format!("failed to read `{}`", cluster.id.namespaced_name()))?;
 
-    let deployed = Deployed {
+    let deployed = RootChange {
         path: root.path.clone(),
         before: vec![object.clone()],
         after: vec![object],
@@ -197,7 +198,7 @@ fn build_desired_cluster(
 }
 
 /// Finds a cluster by name among built objects. Prefers one in the namespace that the incident recorded.
-fn find_cluster_object(objects: impl Iterator<Item = Object>, root: &Root, name: &ClusterName) -> Option<Object> {
+fn find_cluster_object(objects: impl Iterator<Item = Object>, root: &Root, name: &IncidentCluster) -> Option<Object> {
     // The preview substitutes variables itself, so only the id is resolved here.
     let candidates: Vec<Object> = objects
         .filter(Object::is_cluster)
@@ -206,7 +207,7 @@ fn find_cluster_object(objects: impl Iterator<Item = Object>, root: &Root, name:
         .collect();
 
     let owner = root.owner.as_ref().map(|owner| &owner.manifest);
-    let candidates = preview::placed(candidates, owner, &|_: &ObjectId| Some(Scope::Namespaced));
+    let candidates = preview::resolve_namespaces(candidates, owner, &|_: &ObjectId| Some(ResourceScope::Namespaced));
 
     let in_namespace = candidates.iter().find(|object| {
         name.namespace.is_empty() || object.id.namespace.as_deref().is_none_or(|namespace| namespace == name.namespace)
@@ -218,7 +219,7 @@ fn find_cluster_object(objects: impl Iterator<Item = Object>, root: &Root, name:
 fn substitute_variables(object: &Object, root: &Root) -> Object {
     let mut value = object.value.clone();
     if let Some(variables) = root.owners().find_map(|owner| owner.substitutes.as_ref()) {
-        variables.fill(&mut value);
+        variables.apply(&mut value);
     }
 
     Object::new(value)

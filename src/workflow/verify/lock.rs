@@ -5,23 +5,27 @@ use std::cell::Cell;
 
 use super::backup::BACKUP_CONTAINER;
 use super::reader::PollReader;
-use crate::model::live::{Reading, Trouble};
+use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::observed::{BackupObject, ClusterState, JobState, LeaseState};
 use crate::model::version::Quirk;
-use crate::verify::{self, Check, DesiredCluster, ExpectedChange, Holder, Lock};
+use crate::verify::{self, BackupLock, Check, DesiredCluster, ExpectedChange, LockHolder};
 
-pub(super) fn read_lock(reader: &mut PollReader<'_>, desired: &DesiredCluster, live_cluster: &ClusterState) -> Lock {
+pub(super) fn read_lock(
+    reader: &mut PollReader<'_>,
+    desired: &DesiredCluster,
+    live_cluster: &ClusterState,
+) -> BackupLock {
     let allows_parallel = live_cluster.backup().is_ok_and(|spec| spec.allows_parallel());
     if allows_parallel || !desired.rules.has(Quirk::TakesLease) {
-        return Lock::None;
+        return BackupLock::NotUsed;
     }
 
     let id = lease_id(reader, desired);
     match reader.get(&id) {
-        Reading::Found(lease) => Lock::There(LeaseState::read(&lease)),
-        Reading::Absent(_) => Lock::Absent,
-        Reading::Unread(error) => Lock::Unread(error),
+        ReadResult::Found(lease) => BackupLock::Found(LeaseState::from_value(&lease)),
+        ReadResult::Absent(_) => BackupLock::Absent,
+        ReadResult::Unread(error) => BackupLock::Unread(error),
     }
 }
 
@@ -34,24 +38,24 @@ fn lease_id(reader: &PollReader<'_>, desired: &DesiredCluster) -> ObjectId {
 pub(super) fn check_lock(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,
-    lock: &Lock,
-    backups: Result<&[BackupObject], &Trouble>,
+    lock: &BackupLock,
+    backups: Result<&[BackupObject], &RequestError>,
     own_backup: Option<&str>,
 ) -> Option<Check> {
     let read_error = Cell::new(None);
     let read_holder = |backup: Option<&BackupObject>| {
         let holder = match backup {
             None => read_unlisted_holder(reader, change.desired, lock),
-            Some(backup) if backup.state.is_over() => read_finished_holder(reader, backup),
+            Some(backup) if backup.state.is_finished() => read_finished_holder(reader, backup),
             Some(backup) => read_running_holder(reader, change, backup),
         };
-        if let Holder::Unread(error) = &holder {
+        if let LockHolder::Unread(error) = &holder {
             read_error.set(Some(error.clone()));
         }
         holder
     };
 
-    let check = verify::lock(lock, backups, own_backup, &read_holder);
+    let check = verify::check_lock(lock, backups, own_backup, &read_holder);
     if let Some(error) = read_error.into_inner() {
         reader.record_error(&error);
     }
@@ -60,34 +64,34 @@ pub(super) fn check_lock(
 }
 
 /// Reads the Lease again, because a holder that is missing from the list may have released it in the meantime.
-fn read_unlisted_holder(reader: &PollReader<'_>, desired: &DesiredCluster, lock: &Lock) -> Holder {
-    let Lock::There(earlier) = lock else { return Holder::Changed };
+fn read_unlisted_holder(reader: &PollReader<'_>, desired: &DesiredCluster, lock: &BackupLock) -> LockHolder {
+    let BackupLock::Found(earlier) = lock else { return LockHolder::Changed };
 
     match reader.get_uncached(&lease_id(reader, desired)) {
-        Reading::Found(lease) if LeaseState::read(&lease).holder == earlier.holder => Holder::Idle,
-        Reading::Found(_) | Reading::Absent(_) => Holder::Changed,
-        Reading::Unread(error) => Holder::Unread(error),
+        ReadResult::Found(lease) if LeaseState::from_value(&lease).holder == earlier.holder => LockHolder::Idle,
+        ReadResult::Found(_) | ReadResult::Absent(_) => LockHolder::Changed,
+        ReadResult::Unread(error) => LockHolder::Unread(error),
     }
 }
 
 /// A finished Backup still counts as working while its Job runs.
-fn read_finished_holder(reader: &PollReader<'_>, backup: &BackupObject) -> Holder {
-    match reader.get_uncached(&reader.object_id("batch", "Job", &backup.job())) {
-        Reading::Found(job) if !JobState::read(&job).is_over() => Holder::Working,
-        Reading::Found(_) | Reading::Absent(_) => Holder::Idle,
-        Reading::Unread(error) => Holder::Unread(error),
+fn read_finished_holder(reader: &PollReader<'_>, backup: &BackupObject) -> LockHolder {
+    match reader.get_uncached(&reader.object_id("batch", "Job", &backup.job_name())) {
+        ReadResult::Found(job) if !JobState::from_value(&job).is_finished() => LockHolder::Working,
+        ReadResult::Found(_) | ReadResult::Absent(_) => LockHolder::Idle,
+        ReadResult::Unread(error) => LockHolder::Unread(error),
     }
 }
 
 /// A running Backup is stuck if it writes to the failed storage or if its newest pod is failing.
-fn read_running_holder(reader: &PollReader<'_>, change: &ExpectedChange<'_>, backup: &BackupObject) -> Holder {
+fn read_running_holder(reader: &PollReader<'_>, change: &ExpectedChange<'_>, backup: &BackupObject) -> LockHolder {
     if change.is_on_failed_storage(backup) {
-        return Holder::Stuck;
+        return LockHolder::Stuck;
     }
 
-    match reader.list_pods(backup.selector(&change.desired.rules)).as_deref() {
-        Ok([newest, ..]) if reader.read_pod_failure(newest, BACKUP_CONTAINER).is_some() => Holder::Stuck,
-        Ok(_) => Holder::Working,
-        Err(error) => Holder::Unread(error.clone()),
+    match reader.list_pods(backup.pod_selector(&change.desired.rules)).as_deref() {
+        Ok([newest, ..]) if reader.read_pod_failure(newest, BACKUP_CONTAINER).is_some() => LockHolder::Stuck,
+        Ok(_) => LockHolder::Working,
+        Err(error) => LockHolder::Unread(error.clone()),
     }
 }

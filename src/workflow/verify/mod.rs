@@ -27,8 +27,8 @@ use super::incidents::Proposal;
 use super::sites::access_for_single;
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
-use crate::kubernetes::Cluster;
-use crate::model::name::nearest;
+use crate::kubernetes::KubeClient;
+use crate::model::name::closest_name;
 use crate::render::restore;
 use crate::report::{ClusterLine, Report as _, VerdictReport};
 use crate::suggestion::{ArgumentValue, Hint};
@@ -61,11 +61,11 @@ pub(crate) fn verify_proposal(
     let mut timer = PollTimer::start(now, request.timeout);
     let mut git = GitSnapshot::read(&repository, request, timer.poll_timeout())?;
     ensure_relevant_storage(request, &git.proposal)?;
-    let mut client = Cluster::connect(&access_for_single(&git.fleet, &git.desired.cluster.id, &request.access)?)?;
+    let mut client = KubeClient::connect(&access_for_single(&git.fleet, &git.desired.cluster.id, &request.access)?)?;
 
     let mut history = PollHistory::default();
     let result = loop {
-        client.give(timer.poll_timeout());
+        client.set_deadline(timer.poll_timeout());
         let poll = Poll { request, git: &git, bucket: &bucket, started_at: now, now: timer.now() };
         let result = poll.run(&client, &mut history)?;
 
@@ -116,7 +116,7 @@ fn ensure_relevant_storage(request: &VerifyRequest, proposal: &Proposal) -> Resu
 
     let message =
         format!("a backup on `{}` proves nothing here, only one on `{}`", name.escape_debug(), relevant.join("`, `"));
-    let similar = nearest(name, relevant.iter().copied()).or(relevant.first().copied());
+    let similar = closest_name(name, relevant.iter().copied()).or(relevant.first().copied());
     Err(refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(similar, "NAME"))))
 }
 
@@ -151,7 +151,7 @@ fn build_report(
         next: next::suggest_next(request, git, result),
     };
 
-    let mut report = without_checks.with(&result.verdict);
+    let mut report = without_checks.with_checks(&result.verdict);
     for check in &mut report.checks {
         check.hint = check.hint.take().and_then(|hint| next::adapt_hint(hint, request));
     }
@@ -171,7 +171,7 @@ fn write_restores(file: &Path, change: &ExpectedChange<'_>, history: &PollHistor
         return Ok(format!("no restore was written to `{path}`: no successful backup is known"));
     }
 
-    let manifests = restore::restores(change.desired.name(), &change.desired.namespace, &restores)?;
+    let manifests = restore::render_restores(change.desired.name(), &change.desired.namespace, &restores)?;
     output_files::write(file, OutputKind::Restores, manifests)?;
 
     let names: Vec<String> = restores.iter().map(|restore| format!("`{}`", restore.backup)).collect();

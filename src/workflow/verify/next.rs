@@ -20,13 +20,14 @@ enum Rerun<'a> {
 
 /// Returns the next command, or `None` if nothing is left to do or the user has to fix something first.
 pub(super) fn suggest_next(request: &VerifyRequest, git: &GitSnapshot<'_>, result: &PollResult) -> Option<Hint> {
-    let command = if outcome_of(result, CheckName::Backup) == Some(Outcome::Passed) && result.verdict.is_enough() {
-        propose_next_stage(request, git, &result.backup.as_ref()?.name)?
-    } else {
-        rerun_command(request, git, choose_rerun(request, result)?)
-    };
+    let command =
+        if outcome_of(result, CheckName::Backup) == Some(Outcome::Passed) && result.verdict.allows_next_stage() {
+            propose_next_stage(request, git, &result.backup.as_ref()?.name)?
+        } else {
+            rerun_command(request, git, choose_rerun(request, result)?)
+        };
 
-    Some(Hint::from(command).redacted(redact::text))
+    Some(Hint::from(command).redacted(redact::url_credentials))
 }
 
 fn outcome_of(result: &PollResult, name: CheckName) -> Option<Outcome> {
@@ -48,7 +49,8 @@ fn choose_rerun<'a>(request: &VerifyRequest, result: &'a PollResult) -> Option<R
         Outcome::Waiting => true,
         // Repeating `--test-backup` helps only after a transient error. It reuses a Backup that was created anyway.
         Outcome::CannotTell => {
-            result.verdict.goes_on() && (request.backup != BackupSelection::Test || result.transient_error.is_some())
+            result.verdict.can_continue()
+                && (request.backup != BackupSelection::Test || result.transient_error.is_some())
         }
         // The Backup that the user named proves nothing.
         Outcome::Failed => request.backup.name().is_some(),

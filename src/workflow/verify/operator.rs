@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::reader::PollReader;
-use crate::kubernetes::{Cluster, How};
-use crate::model::live::{Reading, Trouble};
+use crate::kubernetes::{KubeClient, ReadDetail};
+use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::PXC_GROUP;
-use crate::verify::{ExpectedChange, SecretSeen, SecretState};
+use crate::verify::{ExpectedChange, ObservedSecret, SecretState};
 
 /// Reads the schemas of the operator's kinds. Errors are ignored, because the preview has built-in tables too.
-pub(super) fn read_schemas(client: &Cluster) -> BTreeMap<String, Value> {
-    let documents = client.documents(&[format!("{PXC_GROUP}/v1")]);
+pub(super) fn read_schemas(client: &KubeClient) -> BTreeMap<String, Value> {
+    let documents = client.openapi_documents(&[format!("{PXC_GROUP}/v1")]);
     documents.into_iter().filter_map(|(version, document)| Some((version, document.ok()?))).collect()
 }
 
@@ -20,7 +20,7 @@ pub(super) fn read_schemas(client: &Cluster) -> BTreeMap<String, Value> {
 pub(super) fn read_unfinished_restores(
     reader: &mut PollReader<'_>,
     cluster_name: &str,
-) -> Result<Vec<(String, String)>, Trouble> {
+) -> Result<Vec<(String, String)>, RequestError> {
     let mut unfinished = Vec::new();
 
     for restore in reader.list_custom_resources("PerconaXtraDBClusterRestore")? {
@@ -38,32 +38,37 @@ pub(super) fn read_unfinished_restores(
 pub(super) fn read_secrets(
     reader: &mut PollReader<'_>,
     change: &ExpectedChange<'_>,
-    mode: Option<How>,
-) -> Vec<SecretSeen> {
+    mode: Option<ReadDetail>,
+) -> Vec<ObservedSecret> {
     let mut secrets = Vec::new();
 
     for (name, required_keys) in change.required_secrets() {
         let state = match mode {
             Some(mode) => read_secret(reader, name, &required_keys, mode),
-            None => SecretState::NotAsked,
+            None => SecretState::NotChecked,
         };
-        secrets.push(SecretSeen { name: format!("{}/{name}", reader.namespace), state });
+        secrets.push(ObservedSecret { name: format!("{}/{name}", reader.namespace), state });
     }
 
     secrets
 }
 
-fn read_secret(reader: &mut PollReader<'_>, name: &str, required_keys: &BTreeSet<&str>, mode: How) -> SecretState {
+fn read_secret(
+    reader: &mut PollReader<'_>,
+    name: &str,
+    required_keys: &BTreeSet<&str>,
+    mode: ReadDetail,
+) -> SecretState {
     let id = reader.object_id("", "Secret", name);
     reader.load([id.clone()], mode);
 
     match &reader.cache.objects[&id] {
-        Reading::Absent(_) => SecretState::Absent,
-        Reading::Unread(error) => SecretState::Unread(error.clone()),
-        Reading::Found(_) if mode == How::MetadataOnly => SecretState::There,
-        Reading::Found(secret) => {
+        ReadResult::Absent(_) => SecretState::Absent,
+        ReadResult::Unread(error) => SecretState::Unread(error.clone()),
+        ReadResult::Found(_) if mode == ReadDetail::MetadataOnly => SecretState::Exists,
+        ReadResult::Found(secret) => {
             let is_missing = |key: &&str| secret["data"][*key].as_str().is_none_or(str::is_empty);
-            SecretState::Lacks(required_keys.iter().copied().filter(is_missing).map(str::to_owned).collect())
+            SecretState::MissingKeys(required_keys.iter().copied().filter(is_missing).map(str::to_owned).collect())
         }
     }
 }

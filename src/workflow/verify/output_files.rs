@@ -10,7 +10,7 @@ use anyhow::Context as _;
 use serde_json::Value;
 use tempfile::NamedTempFile;
 
-use crate::failure::{outside, refused};
+use crate::failure::{external, refused};
 use crate::suggestion::{Hint, placeholder};
 
 /// How much of an existing file is read to recognize earlier output.
@@ -87,7 +87,7 @@ fn create_replacement(file: &Path, kind: OutputKind) -> anyhow::Result<NamedTemp
 
     created.map_err(|error| match error.kind() {
         ErrorKind::NotFound | ErrorKind::NotADirectory => refused("no such folder").hint(kind.hint()).into(),
-        _ => outside(error.to_string()).hint(kind.hint()).into(),
+        _ => external(error.to_string()).hint(kind.hint()).into(),
     })
 }
 
@@ -95,7 +95,7 @@ fn ensure_replaceable(file: &Path, kind: OutputKind) -> anyhow::Result<()> {
     let metadata = match fs::symlink_metadata(file) {
         Ok(metadata) => metadata,
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(outside(error.to_string()).hint(kind.hint()).into()),
+        Err(error) => return Err(external(error.to_string()).hint(kind.hint()).into()),
     };
 
     let reason = if metadata.is_symlink() {

@@ -14,13 +14,14 @@ use super::collector::{self, ObservedRun};
 use super::git_snapshot::GitSnapshot;
 use super::reader::PollReader;
 use super::{VerifyRequest, controller, lock, operator};
-use crate::kubernetes::{Cluster, Watched};
-use crate::model::live::{Reading, Trouble};
+use crate::kubernetes::{KubeClient, WatchedObject};
+use crate::model::live::{ReadResult, RequestError};
 use crate::model::object::BACKUP_KIND;
 use crate::model::observed::{BackupObject, ClusterState, Meta};
 use crate::report::BackupLine;
 use crate::verify::{
-    self, Check, CheckName, Collector, Followed, Intended, Known, Newest, Operated, Outcome, Verdict, Wanted,
+    self, ApplyStatus, Check, CheckName, CollectorDeployment, CollectorPod, ExpectedCollector, FollowedBackup,
+    ObservedCheckInput, Outcome, SpecComparison, Verdict,
 };
 use crate::workflow::sites::check_identity;
 
@@ -47,8 +48,8 @@ pub(super) struct PollResult {
     /// A progress message for a backup that is still running.
     pub(super) backup_progress: Option<String>,
     /// The objects whose change should start the next poll.
-    pub(super) watched: Vec<Watched>,
-    pub(super) transient_error: Option<Trouble>,
+    pub(super) watched: Vec<WatchedObject>,
+    pub(super) transient_error: Option<RequestError>,
     /// Whether the API server responded to any request.
     pub(super) has_response: bool,
 }
@@ -66,10 +67,10 @@ pub(super) struct Poll<'a> {
 impl Poll<'_> {
     /// # Errors
     /// Fails if Git is unreadable, or if the live cluster is another site's cluster with the same name.
-    pub(super) fn run(&self, client: &Cluster, history: &mut PollHistory) -> anyhow::Result<PollResult> {
+    pub(super) fn run(&self, client: &KubeClient, history: &mut PollHistory) -> anyhow::Result<PollResult> {
         let mut result = PollResult::default();
         result.verdict.add(self.git.check_merged());
-        if !result.verdict.goes_on() {
+        if !result.verdict.can_continue() {
             return Ok(result);
         }
 
@@ -82,7 +83,7 @@ impl Poll<'_> {
             history.sync_notes = controller::request_sync(&reader, self.now);
         }
 
-        if result.verdict.goes_on()
+        if result.verdict.can_continue()
             && let Some(live_cluster) = &live_cluster
         {
             let applied_at = *history.applied_at.get_or_insert(applied_at.unwrap_or(self.started_at));
@@ -113,25 +114,27 @@ impl Poll<'_> {
             commits.insert(id, has_change);
         }
 
-        let applied = verify::applied(&controller, &commits);
+        let applied = verify::check_applied(&controller, &commits);
         let is_applied = applied.outcome == Outcome::Passed;
         verdict.add(applied);
-        if !verdict.goes_on() {
+        if !verdict.can_continue() {
             return Ok(controller.applied_at());
         }
 
         let schemas = history.schemas.get_or_insert_with(|| operator::read_schemas(reader.client));
         let comparison = desired.compare_with_live(&reader.cache, schemas)?;
-        let lacks_fields = matches!(&comparison, Intended::Compared { missing, .. } if !missing.is_empty());
+        let lacks_fields =
+            matches!(&comparison, SpecComparison::Compared { drifted: missing, .. } if !missing.is_empty());
         // Missing fields may still arrive if the controller is behind the base.
         let is_up_to_date = || !commits.is_empty() && commits.keys().all(|id| self.git.builds_like_base(id));
-        let sync_state = if is_applied && (!lacks_fields || is_up_to_date()) { Known::Applied } else { Known::NotTold };
-        verdict.add(verify::intended(&comparison, sync_state));
+        let sync_state =
+            if is_applied && (!lacks_fields || is_up_to_date()) { ApplyStatus::Applied } else { ApplyStatus::Unknown };
+        verdict.add(verify::check_intended(&comparison, sync_state));
 
         // Until the change is applied, an ambiguous live object may still turn out to be the right cluster.
         if let Some(live_cluster) = live_cluster
             && let Err(mismatch) = check_identity(fleet, &desired.cluster.id, reader.client, live_cluster)
-            && (verdict.goes_on() || mismatch.is_certain())
+            && (verdict.can_continue() || mismatch.is_certain())
         {
             return Err(mismatch.to_failure(&desired.cluster.id, &reader.client.describe()).into());
         }
@@ -157,7 +160,8 @@ impl Poll<'_> {
         let listing = reader.list_custom_resources(BACKUP_KIND);
         let secrets = operator::read_secrets(reader, &change, self.request.secrets);
 
-        let backups = listing.as_ref().map(|objects| BackupObject::read_all(objects, &live_cluster.cr_version));
+        let backups =
+            listing.as_ref().map(|objects| BackupObject::from_namespace_list(objects, &live_cluster.cr_version));
         let backups = backups.as_deref().map_err(|error| *error);
         if let Ok(backups) = backups {
             history.backups = Some(backups.to_vec());
@@ -168,26 +172,26 @@ impl Poll<'_> {
         });
         let own_backup = tracker.as_ref().ok().and_then(BackupTracker::existing_name);
         let criteria = change.proof_criteria();
-        let proving_backup = backups.unwrap_or_default().iter().find(|backup| criteria.is_given_by(backup));
+        let proving_backup = backups.unwrap_or_default().iter().find(|backup| criteria.is_met_by(backup));
 
-        let status = Operated {
+        let status = ObservedCheckInput {
             cluster: live_cluster,
             restores: restores.as_deref(),
-            since: change.merged_at,
-            grace: grace_end,
+            merged_at: change.merged_at,
+            grace_until: grace_end,
             now: self.now,
         };
         let checks = &mut result.verdict.checks;
-        checks.push(verify::observed(&status));
-        checks.extend(verify::secret(&secrets, proving_backup.map(|backup| backup.meta.name.as_str())));
+        checks.push(verify::check_observed(&status));
+        checks.extend(verify::check_secrets(&secrets, proving_backup.map(|backup| backup.meta.name.as_str())));
         checks.extend(lock::check_lock(reader, &change, &backup_lock, backups, own_backup));
         checks.extend(self.check_collector(reader, grace_end, history));
 
-        let may_create_backup = result.verdict.goes_on();
+        let may_create_backup = result.verdict.can_continue();
         let followed = match tracker {
             Ok(tracker) => tracker.follow_or_create(reader, may_create_backup),
             Err(error) => {
-                Some(Followed::Unread(format!("the list of Backups in `{}`", reader.namespace), error.clone()))
+                Some(FollowedBackup::Unread(format!("the list of Backups in `{}`", reader.namespace), error.clone()))
             }
         };
         if let Some(followed) = followed {
@@ -204,31 +208,33 @@ impl Poll<'_> {
     ) -> Option<Check> {
         let change = self.git.expected_change();
         history.collector_created_at = None;
-        let expected = match change.backup_spec().pitr_on() {
+        let expected = match change.backup_spec().active_pitr_storage() {
             // The operator reports a missing storage in the cluster's status, which has its own check.
-            Some(name) => Wanted::Runs(change.backup_spec().storages.get(name)?),
-            None => Wanted::Gone,
+            Some(name) => ExpectedCollector::UploadsTo(change.backup_spec().storages.get(name)?),
+            None => ExpectedCollector::Disabled,
         };
 
         let name = format!("{}-pitr", change.desired.name());
         let id = reader.object_id("apps", "Deployment", &name);
         let reading = reader.get(&id);
         reader.watch_cached(&id);
-        history.collector_created_at = reading.found().and_then(|deployment| Meta::read(deployment).created);
+        history.collector_created_at = reading.found().and_then(|deployment| Meta::from_object(deployment).created);
 
         let actual = match (&reading, expected) {
-            (Reading::Found(deployment), Wanted::Runs(_)) => {
+            (ReadResult::Found(deployment), ExpectedCollector::UploadsTo(_)) => {
                 let run = &mut history.collector_run;
                 let pod = collector::read_newest_pod(reader, change.desired, deployment, run, grace_end, self.now);
-                Collector::There(deployment, pod)
+                CollectorDeployment::Found(deployment, pod)
             }
-            (Reading::Found(deployment), Wanted::Gone) => Collector::There(deployment, Newest::None),
-            (Reading::Absent(_), _) => Collector::Absent,
-            (Reading::Unread(error), _) => Collector::Unread(error),
+            (ReadResult::Found(deployment), ExpectedCollector::Disabled) => {
+                CollectorDeployment::Found(deployment, CollectorPod::None)
+            }
+            (ReadResult::Absent(_), _) => CollectorDeployment::Absent,
+            (ReadResult::Unread(error), _) => CollectorDeployment::Unread(error),
         };
-        let check = verify::collector(&name, expected, &actual);
+        let check = verify::check_collector(&name, expected, &actual);
 
-        if let Wanted::Runs(storage) = expected
+        if let ExpectedCollector::UploadsTo(storage) = expected
             && check.outcome == Outcome::Passed
             && change.is_planned_binlog_move()
         {
@@ -250,18 +256,18 @@ impl Poll<'_> {
     fn check_backup(
         &self,
         reader: &PollReader<'_>,
-        followed: &Followed,
+        followed: &FollowedBackup,
         history: &mut PollHistory,
         result: &mut PollResult,
     ) {
-        result.verdict.add(verify::backup(followed, self.now));
+        result.verdict.add(verify::check_backup(followed, self.now));
         result.backup_progress = backup::progress_message(followed);
 
-        if let Followed::There(backup, _) = followed {
+        if let FollowedBackup::Found(backup, _) = followed {
             history.followed_backup = Some(backup.meta.name.clone());
             result.backup = Some(backup::report_line(backup));
 
-            if result.verdict.goes_on() && backup.state.is_over() {
+            if result.verdict.can_continue() && backup.state.is_finished() {
                 self.check_stored_data(reader, backup, &mut result.verdict);
             }
         }
@@ -276,10 +282,10 @@ impl Poll<'_> {
             return;
         };
 
-        verdict.add(verify::place(backup, storage));
-        if verdict.goes_on() {
+        verdict.add(verify::check_location(backup, storage));
+        if verdict.can_continue() {
             let objects = self.bucket.count_backup_objects(reader, backup, storage, self.now);
-            verdict.checks.extend(verify::objects(&objects));
+            verdict.checks.extend(verify::check_objects(&objects));
         }
     }
 }

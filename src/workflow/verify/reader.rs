@@ -6,8 +6,10 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::kubernetes::{Cluster, How, Listing, LogRequest, Run, Wanted, Watched};
-use crate::model::live::{Live, Reading, Reason, Trouble};
+use crate::kubernetes::{
+    ContainerInstance, KubeClient, ListRequest, LogRequest, ReadDetail, ReadRequest, WatchedObject,
+};
+use crate::model::live::{ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP};
 use crate::model::observed::PodState;
 use crate::verify::{FailingPod, PodHealth, explain_crash};
@@ -16,19 +18,19 @@ const LOG_TAIL_LINES: u64 = 4000;
 const MAX_LOG_BYTES: usize = 1 << 20;
 
 pub(super) struct PollReader<'a> {
-    pub(super) client: &'a Cluster,
+    pub(super) client: &'a KubeClient,
     /// The namespace of the database cluster.
     pub(super) namespace: &'a str,
     /// The objects that were read so far.
-    pub(super) cache: Live,
+    pub(super) cache: LiveData,
     /// The objects whose change should start the next poll.
-    pub(super) watched: Vec<Watched>,
-    recorded_error: Option<Trouble>,
+    pub(super) watched: Vec<WatchedObject>,
+    recorded_error: Option<RequestError>,
 }
 
 impl<'a> PollReader<'a> {
-    pub(super) fn new(client: &'a Cluster, namespace: &'a str) -> Self {
-        Self { client, namespace, cache: Live::default(), watched: Vec::new(), recorded_error: None }
+    pub(super) fn new(client: &'a KubeClient, namespace: &'a str) -> Self {
+        Self { client, namespace, cache: LiveData::default(), watched: Vec::new(), recorded_error: None }
     }
 
     /// Returns the id of an object with API version `v1` in the cluster's namespace.
@@ -37,42 +39,50 @@ impl<'a> PollReader<'a> {
     }
 
     /// Reads the objects that are not in the cache yet.
-    pub(super) fn load(&mut self, ids: impl IntoIterator<Item = ObjectId>, mode: How) {
+    pub(super) fn load(&mut self, ids: impl IntoIterator<Item = ObjectId>, mode: ReadDetail) {
         let uncached: BTreeSet<ObjectId> = ids.into_iter().filter(|id| !self.cache.objects.contains_key(id)).collect();
-        let requests: Vec<Wanted> = uncached.into_iter().map(|id| Wanted { id, how: mode }).collect();
+        let requests: Vec<ReadRequest> = uncached.into_iter().map(|id| ReadRequest { id, detail: mode }).collect();
         self.cache.objects.extend(self.client.read(&requests));
     }
 
-    pub(super) fn get(&mut self, id: &ObjectId) -> Reading {
-        self.load([id.clone()], How::Whole);
+    pub(super) fn get(&mut self, id: &ObjectId) -> ReadResult {
+        self.load([id.clone()], ReadDetail::Whole);
         self.cache.objects[id].clone()
     }
 
     /// Reads an object without using or updating the cache.
-    pub(super) fn get_uncached(&self, id: &ObjectId) -> Reading {
+    pub(super) fn get_uncached(&self, id: &ObjectId) -> ReadResult {
         Self::new(self.client, self.namespace).get(id)
     }
 
     /// Lists the objects of one of the operator's kinds.
-    pub(super) fn list_custom_resources(&mut self, kind: &str) -> Result<Vec<Value>, Trouble> {
-        let listing = Listing::within(PXC_GROUP, "v1", kind, self.namespace);
+    pub(super) fn list_custom_resources(&mut self, kind: &str) -> Result<Vec<Value>, RequestError> {
+        let listing = ListRequest::in_namespace(PXC_GROUP, "v1", kind, self.namespace);
         self.client.list(&listing).inspect_err(|error| self.record_error(error))
     }
 
     /// Lists the pods that match a label selector, newest first.
-    pub(super) fn list_pods(&self, selector: String) -> Result<Vec<PodState>, Trouble> {
-        let listing = Listing { selector: Some(selector), ..Listing::within("", "v1", "Pod", self.namespace) };
-        let mut pods: Vec<PodState> = self.client.list(&listing)?.iter().map(PodState::read).collect();
+    pub(super) fn list_pods(&self, selector: String) -> Result<Vec<PodState>, RequestError> {
+        let listing = ListRequest {
+            label_selector: Some(selector),
+            ..ListRequest::in_namespace("", "v1", "Pod", self.namespace)
+        };
+        let mut pods: Vec<PodState> = self.client.list(&listing)?.iter().map(PodState::from_value).collect();
         pods.sort_by_key(|pod| Reverse(pod.meta.created));
         Ok(pods)
     }
 
-    pub(super) fn read_log_tail(&self, pod: &PodState, container: &str, run: Run) -> Result<Vec<u8>, Trouble> {
+    pub(super) fn read_log_tail(
+        &self,
+        pod: &PodState,
+        container: &str,
+        run: ContainerInstance,
+    ) -> Result<Vec<u8>, RequestError> {
         self.client.log(&LogRequest {
             namespace: pod.meta.namespace.clone(),
             pod: pod.meta.name.clone(),
             container: container.to_owned(),
-            run,
+            instance: run,
             tail_lines: Some(LOG_TAIL_LINES),
             limit_bytes: MAX_LOG_BYTES,
         })
@@ -83,34 +93,38 @@ impl<'a> PollReader<'a> {
         match PodHealth::from_status(pod, container) {
             PodHealth::Healthy => None,
             PodHealth::CannotStart(failure) => Some(failure),
-            PodHealth::Crashed { is_restarting: true } => Some(self.read_crash(pod, container, Run::Previous)),
-            PodHealth::Crashed { is_restarting: false } => Some(self.read_crash(pod, container, Run::Current)),
+            PodHealth::Crashed { is_restarting: true } => {
+                Some(self.read_crash(pod, container, ContainerInstance::Previous))
+            }
+            PodHealth::Crashed { is_restarting: false } => {
+                Some(self.read_crash(pod, container, ContainerInstance::Current))
+            }
         }
     }
 
-    pub(super) fn read_crash(&self, pod: &PodState, container: &str, run: Run) -> FailingPod {
-        explain_crash(pod, container, run == Run::Previous, self.read_log_tail(pod, container, run))
+    pub(super) fn read_crash(&self, pod: &PodState, container: &str, run: ContainerInstance) -> FailingPod {
+        explain_crash(pod, container, run == ContainerInstance::Previous, self.read_log_tail(pod, container, run))
     }
 
     pub(super) fn watch(&mut self, id: &ObjectId, object: &Value) {
-        self.watched.extend(Watched::of(id, object));
+        self.watched.extend(WatchedObject::from_object(id, object));
     }
 
     /// Watches an object of the cache, if it exists.
     pub(super) fn watch_cached(&mut self, id: &ObjectId) {
-        if let Some(Reading::Found(object)) = self.cache.objects.get(id) {
-            self.watched.extend(Watched::of(id, object));
+        if let Some(ReadResult::Found(object)) = self.cache.objects.get(id) {
+            self.watched.extend(WatchedObject::from_object(id, object));
         }
     }
 
     /// Keeps the first transient error, so that the poll is repeated. Errors of cached reads count automatically.
-    pub(super) fn record_error(&mut self, error: &Trouble) {
+    pub(super) fn record_error(&mut self, error: &RequestError) {
         if is_transient(error) && self.recorded_error.is_none() {
             self.recorded_error = Some(error.clone());
         }
     }
 
-    pub(super) fn first_transient_error(&self) -> Option<&Trouble> {
+    pub(super) fn first_transient_error(&self) -> Option<&RequestError> {
         self.recorded_error.as_ref().or_else(|| self.cache.objects.values().find_map(transient_error))
     }
 
@@ -120,13 +134,13 @@ impl<'a> PollReader<'a> {
     }
 }
 
-pub(super) fn is_transient(error: &Trouble) -> bool {
-    matches!(error.reason, Reason::Unreachable | Reason::TimedOut | Reason::CannotTell)
+pub(super) fn is_transient(error: &RequestError) -> bool {
+    matches!(error.reason, ErrorReason::Unreachable | ErrorReason::TimedOut | ErrorReason::CannotTell)
 }
 
-fn transient_error(reading: &Reading) -> Option<&Trouble> {
+fn transient_error(reading: &ReadResult) -> Option<&RequestError> {
     match reading {
-        Reading::Unread(error) if is_transient(error) => Some(error),
+        ReadResult::Unread(error) if is_transient(error) => Some(error),
         _ => None,
     }
 }

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::kubernetes::{Access, How};
+use crate::kubernetes::{KubeOptions, ReadDetail};
 use crate::kustomize::restrict::Restrictor;
 use crate::suggestion::Arguments;
 use crate::workflow::BuildOptions;
@@ -20,9 +20,9 @@ pub(crate) struct VerifyRequest {
     pub(crate) restrictor: Option<Restrictor>,
     pub(crate) operator_version: Option<String>,
 
-    pub(crate) access: Access,
+    pub(crate) access: KubeOptions,
     /// How much of the storages' Secrets to read. `None` reads nothing.
-    pub(crate) secrets: Option<How>,
+    pub(crate) secrets: Option<ReadDetail>,
     /// Whether to ask Flux or Argo CD to sync now.
     pub(crate) reconcile: bool,
     /// The time limit for the whole wait. With zero, there is only one poll.

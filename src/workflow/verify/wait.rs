@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use jiff::Timestamp;
 
 use super::poll::PollResult;
-use crate::kubernetes::Cluster;
+use crate::kubernetes::KubeClient;
 use crate::redact;
 use crate::verify::{CheckName, Outcome};
 
@@ -96,22 +96,22 @@ impl PollTimer {
 }
 
 /// Waits until a watched object changes or the pause is over. Without permission to watch, it waits the whole pause.
-pub(super) fn wait_for_change(client: &Cluster, result: &PollResult, pause: Duration) {
+pub(super) fn wait_for_change(client: &KubeClient, result: &PollResult, pause: Duration) {
     // With nothing to watch, the first call only sleeps.
     let minimum = MIN_PAUSE.min(pause);
-    client.changed(&[], minimum);
-    client.changed(&result.watched, pause.saturating_sub(minimum));
+    client.wait_for_change(&[], minimum);
+    client.wait_for_change(&result.watched, pause.saturating_sub(minimum));
 }
 
 /// Describes the first waiting check, or else the error that is being retried.
 pub(super) fn progress_message(result: &PollResult) -> Option<String> {
     let message = match result.verdict.checks.iter().find(|check| check.outcome == Outcome::Waiting) {
         Some(check) if check.name == CheckName::Backup => {
-            result.backup_progress.as_ref().unwrap_or(&check.fact).clone()
+            result.backup_progress.as_ref().unwrap_or(&check.message).clone()
         }
-        Some(check) => format!("{}: {}", check.name.as_str(), check.fact),
-        None => format!("asking again: {}", result.transient_error.as_ref()?.fact),
+        Some(check) => format!("{}: {}", check.name.as_str(), check.message),
+        None => format!("asking again: {}", result.transient_error.as_ref()?.message),
     };
 
-    Some(redact::text(&message))
+    Some(redact::url_credentials(&message))
 }

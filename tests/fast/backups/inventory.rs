@@ -5,9 +5,9 @@ use serde_json::{Value, json};
 
 use crate::support::http::Response;
 use crate::support::kube_api::FakeKubeApi;
-use crate::support::repo::{Run, TestRepo, variable};
+use crate::support::repo::{Run, TestRepo, env_var};
 use crate::support::s3::FakeS3;
-use crate::support::script::script;
+use crate::support::script::write_script;
 
 /// A stub for kubectl and rclone. It logs its arguments and prints a fixed checksum, Secret value or UID.
 const STUB_PROGRAM: &str = r#"echo "$(basename "$0") $*" >>"$CALLS"
@@ -85,7 +85,7 @@ fn cluster() -> Value {
 /// Runs `backups` against an API server with the cluster and these objects.
 fn run_backups(repo: &TestRepo, backups: &[Value], flags: &[&str]) -> (Run, FakeKubeApi) {
     let api = FakeKubeApi::start([&[cluster()], backups].concat());
-    std::fs::write(repo.top().join("kubeconfig"), api.kubeconfig()).unwrap();
+    std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
     let default_cluster = if flags.contains(&"--cluster") { &[][..] } else { &["--cluster", "pxc/c1"] };
     let args = [&["backups", "--kubeconfig", "../kubeconfig"], default_cluster, flags].concat();
     let run = repo.leeward(&args);
@@ -115,7 +115,7 @@ Next: leeward backups --cluster pxc/c1 --storage old --copy-to new --kubeconfig 
 ";
     assert_eq!((run.code, run.stdout.as_str(), run.stderr.as_str()), (0, expected, ""));
     assert_eq!(api.writes(), Vec::<String>::new());
-    assert!(!api.was_asked("/secrets/"));
+    assert!(!api.received("/secrets/"));
 }
 
 #[test]
@@ -163,11 +163,11 @@ fn the_script_copies_the_md5_file_last_and_resists_shell_injection() {
         let folder = tempfile::TempDir::new().unwrap();
         let file = |name: &str| folder.path().join(name);
         for name in ["kubectl", "rclone"] {
-            script(&file(name), STUB_PROGRAM);
+            write_script(&file(name), STUB_PROGRAM);
         }
         std::fs::write(file("copy.sh"), &run.stdout).unwrap();
         let mut sh = repo.command("sh");
-        let path = format!("{}:{}", folder.path().display(), variable("PATH").unwrap().display());
+        let path = format!("{}:{}", folder.path().display(), env_var("PATH").unwrap().display());
         sh.arg("copy.sh").current_dir(folder.path()).env("PATH", path).env("OBJECTS", "d1-full").env("UID_SEEN", uid);
         let output = sh.env("CALLS", file("calls")).output().unwrap();
         let calls = std::fs::read_to_string(file("calls")).unwrap();

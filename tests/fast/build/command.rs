@@ -5,26 +5,26 @@
 use std::fs;
 use std::os::unix::ffi::OsStrExt as _;
 
-use crate::support::repo::{Run, TestRepo, path};
+use crate::support::repo::{Run, TestRepo, search_path};
 
 /// The output of the fake kustomize.
 const OBJECT: &str = "apiVersion: v1\nkind: A\nmetadata:\n  name: x\n";
 
 /// Writes a fake `kustomize` into `../bin`. It reports `version`, and runs `script` for any other command.
 fn install_fake_kustomize(repo: &TestRepo, version: &str, script: &str) {
-    let bin = repo.top().join("bin");
+    let bin = repo.temp_dir().join("bin");
     fs::create_dir_all(&bin).unwrap();
     let text = format!("if [ \"$1\" = version ]; then echo '{version}'; exit; fi\n{script}");
-    crate::support::script::script(&bin.join("kustomize"), &text);
+    crate::support::script::write_script(&bin.join("kustomize"), &text);
 }
 
 /// Runs leeward with `bin` first in `PATH`.
 fn leeward(repo: &TestRepo, bin: &str, args: &[&str]) -> Run {
-    Run::of(repo.leeward_command(args).env("PATH", format!("{bin}:/usr/bin:/bin")))
+    Run::from_command(repo.leeward_command(args).env("PATH", format!("{bin}:/usr/bin:/bin")))
 }
 
 fn find_kubectl() -> String {
-    let found = std::env::split_paths(&path()).map(|bin| bin.join("kubectl")).find(|path| path.is_file());
+    let found = std::env::split_paths(&search_path()).map(|bin| bin.join("kubectl")).find(|path| path.is_file());
     found.expect("this test needs `kubectl` in PATH").display().to_string()
 }
 
@@ -42,13 +42,13 @@ fn repo_with_two_roots() -> TestRepo {
 fn a_build_by_the_external_program_is_noted_on_stderr() {
     let repo = repo_with_two_roots();
     install_fake_kustomize(&repo, "v5.6.0", &format!("printf '{}'", OBJECT.replace('\n', "\\n")));
-    let bin = repo.top().join("bin").display().to_string();
+    let bin = repo.temp_dir().join("bin").display().to_string();
 
     let plain = leeward(&repo, &bin, &["build", "plain"]);
     assert_eq!(plain, Run { code: 0, stdout: OBJECT.to_owned(), stderr: String::new() });
 
     let rare = leeward(&repo, &bin, &["build", "rare"]);
-    let folder = repo.repo().canonicalize().unwrap().join("rare").display().to_string();
+    let folder = repo.path().canonicalize().unwrap().join("rare").display().to_string();
     let note = format!(
         "note: built by kustomize v5.6.0, since unsupported: `{folder}/kustomization.yaml` uses `buildMetadata`, which the built-in builder does not support\n"
     );
@@ -64,7 +64,7 @@ fn a_build_by_the_external_program_is_noted_on_stderr() {
 #[test]
 fn build_notes_an_unknown_kustomize_version() {
     let repo = repo_with_two_roots();
-    let bin = repo.top().join("bin").display().to_string();
+    let bin = repo.temp_dir().join("bin").display().to_string();
     for (version, description) in
         [("{Version:kustomize/v3.8.1 GitCommit:0b35}", "kustomize v3.8.1"), ("(devel)", "kustomize of unknown version")]
     {
@@ -83,7 +83,7 @@ fn a_plan_warns_of_a_version_that_leeward_does_not_know() {
     let repo = TestRepo::gitops();
     let kubectl = find_kubectl();
     install_fake_kustomize(&repo, "v3.8.1", &format!("shift; exec {kubectl} kustomize \"$@\""));
-    let bin = repo.top().join("bin").display().to_string();
+    let bin = repo.temp_dir().join("bin").display().to_string();
     let args = ["--all", "--storage", "minio-a", "--to", "minio-b", "--format", "json", "--builder", "binary"];
     for subcommand in ["plan", "propose"] {
         let run = leeward(&repo, &bin, &[&[subcommand][..], &args].concat());
@@ -101,13 +101,13 @@ fn a_plan_warns_of_a_version_that_leeward_does_not_know() {
 fn a_branch_with_manual_commits_costs_only_one_more_build() {
     let kubectl = find_kubectl();
     let repo = TestRepo::gitops();
-    let log = repo.top().join("log");
+    let log = repo.temp_dir().join("log");
     install_fake_kustomize(
         &repo,
         "v5.6.0",
         &format!("echo >> {}; shift; exec {kubectl} kustomize \"$@\"", log.display()),
     );
-    let bin = repo.top().join("bin").display().to_string();
+    let bin = repo.temp_dir().join("bin").display().to_string();
     let args = ["--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b", "--builder", "binary"];
     let count_builds = |subcommand: &str, extra_args: &[&str]| {
         fs::write(&log, "").unwrap();
@@ -139,8 +139,8 @@ fn kustomize_is_found_through_a_relative_path_entry() {
 fn errors_show_the_users_paths_instead_of_temporary_ones() {
     let repo = repo_with_two_roots();
     install_fake_kustomize(&repo, "v5.6.0", "echo \"Error: $2/nope.yaml is not there\" >&2; exit 1");
-    let bin = repo.top().join("bin").display().to_string();
-    let top = repo.repo().canonicalize().unwrap().display().to_string();
+    let bin = repo.temp_dir().join("bin").display().to_string();
+    let top = repo.path().canonicalize().unwrap().display().to_string();
 
     let run = leeward(&repo, &bin, &["build", "plain", "--builder", "binary"]);
     let expected = format!(
@@ -167,11 +167,12 @@ fn folders_that_cannot_be_built_are_refused_by_name() {
         let stderr = format!("error: failed to build `{dir}`\ncaused by: {cause}");
         assert_eq!(repo.leeward(&["build", dir]), Run { code: 3, stdout: String::new(), stderr });
     }
-    let non_utf8 = repo.repo().join(std::ffi::OsStr::from_bytes(b"odd\xff"));
+    let non_utf8 = repo.path().join(std::ffi::OsStr::from_bytes(b"odd\xff"));
     fs::create_dir(&non_utf8).unwrap();
     for args in [&["build"][..], &["build", "--base", "HEAD"]] {
         let mut command = repo.command(env!("CARGO_BIN_EXE_leeward"));
-        let run = Run::of(command.current_dir(repo.repo()).args(args).arg(std::ffi::OsStr::from_bytes(b"odd\xff")));
+        let run =
+            Run::from_command(command.current_dir(repo.path()).args(args).arg(std::ffi::OsStr::from_bytes(b"odd\xff")));
         assert_eq!(run.code, 3, "{run:?}");
         assert!(run.stderr.contains("odd\\xff") && run.stderr.contains("is not UTF-8"), "{run:?}");
     }
@@ -188,7 +189,7 @@ fn an_unsupported_format_or_timeout_is_a_usage_error() {
         );
         assert_eq!(run, Run { code: 2, stdout: String::new(), stderr: expected });
     }
-    let run = repo.leeward_with(&["schema"], &[("LEEWARD_FORMAT", "json")]);
+    let run = repo.leeward_with_env(&["schema"], &[("LEEWARD_FORMAT", "json")]);
     let failure: serde_json::Value = serde_json::from_str(&run.stdout).unwrap();
     assert_eq!((run.code, &failure["kind"]), (2, &"Failure".into()));
     for seconds in ["0", "18446744073709551615"] {

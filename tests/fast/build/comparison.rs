@@ -1,7 +1,7 @@
 //! Tests `--builder verify`, which runs both the built-in builder and kustomize, and fails if they disagree.
 
-use leeward::builder::{Builder, Choice, Extent};
-use leeward::failure::{Kind, kind_of};
+use leeward::builder::{Builder, BuilderChoice, Extent};
+use leeward::failure::{FailureKind, kind_of};
 use leeward::kustomize::restrict::Restrictor;
 use leeward::model::path::RepoPath;
 
@@ -12,13 +12,13 @@ use crate::support::repo;
 fn comparison_error(files: &[(&str, &str)], script: &str) -> String {
     let folder = tempfile::tempdir().expect("a folder");
     let program = folder.path().join("kustomize");
-    crate::support::script::script(&program, script);
-    let builder = Builder::new(Choice::Verify, Some(folder.path().as_os_str()));
+    crate::support::script::write_script(&program, script);
+    let builder = Builder::new(BuilderChoice::Verify, Some(folder.path().as_os_str()));
 
     let error = builder
         .build(&memory_tree(files), &RepoPath::default(), Restrictor::RootOnly, Extent::Whole)
         .expect_err("the builders differ");
-    assert_eq!(kind_of(&error), Kind::Refused, "{error:#}");
+    assert_eq!(kind_of(&error), FailureKind::Refused, "{error:#}");
     format!("{error:#}")
 }
 
@@ -55,7 +55,7 @@ fn an_unsupported_feature_cannot_be_compared() {
 #[test_with::executable(kustomize || kubectl)]
 #[test]
 fn both_builders_agree_on_partial_builds() {
-    let builder = Builder::new(Choice::Verify, Some(repo::path().as_os_str()));
+    let builder = Builder::new(BuilderChoice::Verify, Some(repo::search_path().as_os_str()));
     let cluster = "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {name: c}\n\
               spec: {secretsName: s, b: 2, a: 1}\n";
     let files = memory_tree(&[

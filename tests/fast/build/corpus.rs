@@ -9,7 +9,7 @@ use leeward::model::path::RepoPath;
 use crate::build::external_builder;
 use crate::support::data;
 use crate::support::kustomize_input::{CorpusRoot, DiskTree};
-use crate::support::repo::variable;
+use crate::support::repo::env_var;
 
 const DEFAULT_STEP: usize = 53;
 
@@ -18,7 +18,7 @@ const DEFAULT_STEP: usize = 53;
 #[test]
 fn the_exported_files_build_like_the_whole_checkout() {
     let corpus = data::kustomize_corpus("real");
-    let step = variable("LEEWARD_CORPUS_EVERY").map_or(DEFAULT_STEP, |text| text.to_str().unwrap().parse().unwrap());
+    let step = env_var("LEEWARD_CORPUS_EVERY").map_or(DEFAULT_STEP, |text| text.to_str().unwrap().parse().unwrap());
     let builder = external_builder();
 
     let mut identical = 0;

@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::builder::{Builder, Built, Choice, Extent};
-use leeward::failure::{Kind, hint_of, kind_of};
+use leeward::builder::{BuildOutput, Builder, BuilderChoice, Extent};
+use leeward::failure::{FailureKind, hint_of, kind_of};
 use leeward::kustomize::files::Memory;
 use leeward::kustomize::restrict::Restrictor;
 use leeward::model::path::RepoPath;
@@ -34,7 +34,7 @@ fn layered_tree() -> Memory {
 }
 
 /// Returns the id of each object, followed by the field names of its `spec`.
-fn summarize(built: &Built) -> Vec<String> {
+fn summarize(built: &BuildOutput) -> Vec<String> {
     let fields = |value: &serde_json::Value| {
         value["spec"].as_object().into_iter().flatten().map(|(key, _)| key.clone()).collect::<Vec<_>>().join(",")
     };
@@ -70,7 +70,7 @@ fn files_outside_the_root_load_only_without_the_restrictor() {
     assert_eq!(builder.build(&files, &path("a"), Restrictor::None, Extent::Whole).unwrap().objects.len(), 1);
 
     let error = builder.build(&files, &path("a"), Restrictor::RootOnly, Extent::Whole).unwrap_err();
-    assert_eq!(kind_of(&error), Kind::Refused);
+    assert_eq!(kind_of(&error), FailureKind::Refused);
     let text = format!("{error:#}");
     assert!(text.starts_with("failed to build `a`: ") && text.contains("b/x.yaml"), "{text}");
     assert!(!text.contains("/tmp"), "{text}");
@@ -119,7 +119,7 @@ fn invalid_or_unsafe_input_is_refused_with_a_clear_error() {
         let error = builder.build(&files, &RepoPath::default(), Restrictor::None, Extent::Whole).unwrap_err();
         let text = format!("{error:#}");
         assert!(text.contains(expected), "{expected}: {text}");
-        assert_eq!(kind_of(&error), Kind::Refused, "{text}");
+        assert_eq!(kind_of(&error), FailureKind::Refused, "{text}");
         assert!(started.elapsed() < Duration::from_secs(10), "{text}");
     }
 }
@@ -131,15 +131,15 @@ fn a_program_that_hangs_or_prints_too_much_is_killed() {
         [("exec sleep 600", "did not finish within 0.3 s"), ("exec cat /dev/zero", "printed more than")]
     {
         let program = folder.path().join("kustomize");
-        crate::support::script::script(&program, script);
+        crate::support::script::write_script(&program, script);
         let deadline = if script.contains("sleep") { Duration::from_millis(300) } else { Duration::from_secs(20) };
-        let builder = Builder::new(Choice::Binary, Some(folder.path().as_os_str())).with_deadline(deadline);
+        let builder = Builder::new(BuilderChoice::Binary, Some(folder.path().as_os_str())).with_timeout(deadline);
         let files = memory_tree(&[("kustomization.yaml", "resources: []")]);
 
         let error = builder.build(&files, &RepoPath::default(), Restrictor::None, Extent::Whole).unwrap_err();
 
         assert!(format!("{error:#}").contains(expected), "{error:#}");
-        assert_eq!(kind_of(&error), Kind::Outside);
+        assert_eq!(kind_of(&error), FailureKind::External);
     }
 }
 
@@ -147,8 +147,8 @@ fn a_program_that_hangs_or_prints_too_much_is_killed() {
 fn the_program_sees_no_configuration_and_no_network() {
     let folder = tempfile::tempdir().unwrap();
     let program = folder.path().join("kustomize");
-    crate::support::script::script(&program, "printf 'kind: Env\\nvars: |\\n'; env | sed 's/^/  /'");
-    let builder = Builder::new(Choice::Binary, Some(folder.path().as_os_str()));
+    crate::support::script::write_script(&program, "printf 'kind: Env\\nvars: |\\n'; env | sed 's/^/  /'");
+    let builder = Builder::new(BuilderChoice::Binary, Some(folder.path().as_os_str()));
     let files = memory_tree(&[("kustomization.yaml", "resources: []")]);
 
     let built = builder.build(&files, &RepoPath::default(), Restrictor::None, Extent::Whole).unwrap();

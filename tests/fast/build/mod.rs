@@ -6,11 +6,11 @@ mod comparison;
 mod corpus;
 mod external;
 
-use leeward::builder::{Builder, Choice};
+use leeward::builder::{Builder, BuilderChoice};
 
 use crate::support::repo;
 
 /// Returns a builder that runs the `kustomize` or `kubectl` in `PATH`.
 fn external_builder() -> Builder {
-    Builder::new(Choice::Binary, Some(repo::path().as_os_str()))
+    Builder::new(BuilderChoice::Binary, Some(repo::search_path().as_os_str()))
 }

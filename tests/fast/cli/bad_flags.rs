@@ -1,6 +1,6 @@
 //! Invalid flags, and environment variables that replace flags.
 
-use crate::support::gitops::{FAILOVER, failover};
+use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::TestRepo;
 
 #[test]
@@ -29,7 +29,7 @@ fn refuses_invalid_incident_ids() {
         ),
         ("", "error: incident id `` is not a DNS label of at most 24 characters\nhint: --incident minio-a-1122\n"),
     ] {
-        repo.refuses(&failover(&["--incident", id]), 3, stderr);
+        repo.assert_refuses(&failover_with(&["--incident", id]), 3, stderr);
     }
 }
 
@@ -38,32 +38,32 @@ fn refuses_unknown_or_ambiguous_selections() {
     let repo = TestRepo::gitops();
     let plan_cluster =
         |cluster: &'static str| ["plan", "--cluster", cluster, "--storage", "minio-a", "--to", "minio-b"];
-    repo.refuses(
+    repo.assert_refuses(
         &plan_cluster("pxc-c/cluster1"),
         3,
         "error: no cluster `pxc-c/cluster1`: there are `clusters/prod-a/pxc:pxc-a/cluster1`, \
         `clusters/prod-b/pxc:pxc-b/cluster1`\n\
         hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_cluster("cluster1"),
         3,
         "error: `cluster1` names several clusters: there are `clusters/prod-a/pxc:pxc-a/cluster1`, \
         `clusters/prod-b/pxc:pxc-b/cluster1`\n\
         hint: --cluster clusters/prod-a/pxc:pxc-a/cluster1\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_cluster("clusters/nowhere:cluster1"),
         3,
         "error: no folder `clusters/nowhere` in the tree\nhint: --cluster ROOT:NAMESPACE/NAME\n",
     );
-    repo.refuses(&plan_cluster("../..:cluster1"), 3, "error: path `../..` leaves the repository\n");
-    repo.refuses(
+    repo.assert_refuses(&plan_cluster("../..:cluster1"), 3, "error: path `../..` leaves the repository\n");
+    repo.assert_refuses(
         &["plan", "--all", "--storage", "nowhere", "--to", "minio-b"],
         3,
         "error: no storage `nowhere`; the clusters have `archive`, `minio-a`, `minio-a-binlogs`\nhint: --storage NAME\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &["plan", "--all", "--to", "minio-b"],
         2,
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
@@ -71,7 +71,7 @@ fn refuses_unknown_or_ambiguous_selections() {
     );
     let exclude_all =
         ["plan", "--all", "--storage", "minio-a", "--to", "minio-b", "--exclude", "pxc-a/cluster1,pxc-b/cluster1"];
-    repo.refuses(&exclude_all, 3, "error: no cluster is left\nhint: leave out --exclude\n");
+    repo.assert_refuses(&exclude_all, 3, "error: no cluster is left\nhint: leave out --exclude\n");
 }
 
 #[test]
@@ -109,17 +109,17 @@ fn variables_set_flags_and_flags_override_them() {
         ("LEEWARD_INCIDENT", "by-variable"),
         ("LEEWARD_FORMAT", "json"),
     ];
-    let run = repo.leeward_with(&["plan"], &variables);
+    let run = repo.leeward_with_env(&["plan"], &variables);
     let plan = run.json();
     assert_eq!((&plan["incident"], &plan["clusters"][0]["cluster"]), (&"by-variable".into(), &"pxc-a/cluster1".into()));
 
-    let run = repo.leeward_with(&["plan", "--incident", "by-flag", "--format", "text", "--details"], &variables);
+    let run = repo.leeward_with_env(&["plan", "--incident", "by-flag", "--format", "text", "--details"], &variables);
     assert!(run.stdout.contains("by-flag, base main"), "{run:?}");
 
-    let run = repo.leeward_with(&["plan"], &[("LEEWARD_FORMAT", "xml")]);
+    let run = repo.leeward_with_env(&["plan"], &[("LEEWARD_FORMAT", "xml")]);
     assert_eq!(run.code, 2, "{run:?}");
 
-    let run = repo.leeward_with(&FAILOVER, &[("LEEWARD_NOW", "yesterday")]);
+    let run = repo.leeward_with_env(&FAILOVER, &[("LEEWARD_NOW", "yesterday")]);
     assert_eq!(run.code, 2, "{run:?}");
 }
 
@@ -129,12 +129,12 @@ fn refuses_an_output_path_that_is_not_an_empty_folder() {
     let args = |out: &'static str| {
         ["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b", "--out", out]
     };
-    repo.refuses(
+    repo.assert_refuses(
         &args("flux"),
         3,
         "error: failed to write to `flux`\ncaused by: the folder is not empty\nhint: --out DIR\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &args("leeward.yaml"),
         3,
         "error: failed to write to `leeward.yaml`\ncaused by: it is not a folder\nhint: --out DIR\n",

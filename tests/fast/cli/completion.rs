@@ -25,7 +25,7 @@ fn completes_names_from_the_repository() {
     repo.replace("base/pxc/cluster.yaml", "    storages:\n", "    storages:\n      'minio-a-$(reboot)': {type: s3}\n");
     repo.commit("a storage");
 
-    let complete = |args: &[&str]| complete(&repo, &repo.repo(), args);
+    let complete = |args: &[&str]| complete(&repo, &repo.path(), args);
     assert_eq!(complete(&["plan", "--cluster", ""]), ["pxc-a/cluster1", "pxc-b/cluster1"]);
     assert_eq!(complete(&["diagnose", "--cluster", "pxc-b"]), ["pxc-b/cluster1"]);
     assert_eq!(complete(&["plan", "--storage", "minio-a-"]), ["minio-a-binlogs"]);
@@ -39,6 +39,6 @@ fn completes_names_from_the_repository() {
 #[test]
 fn completes_only_flags_outside_a_repository() {
     let repo = TestRepo::empty();
-    assert_eq!(complete(&repo, repo.top(), &["plan", "--cluster", ""]), [""; 0]);
-    assert_eq!(complete(&repo, repo.top(), &["plan", "--stag"]), ["--stage"]);
+    assert_eq!(complete(&repo, repo.temp_dir(), &["plan", "--cluster", ""]), [""; 0]);
+    assert_eq!(complete(&repo, repo.temp_dir(), &["plan", "--stag"]), ["--stage"]);
 }

@@ -128,7 +128,7 @@ fn retargeting_a_buffer_suggests_a_new_failover() {
 fn a_target_that_is_only_in_the_work_tree_suggests_the_config_flag() {
     let repo = TestRepo::gitops();
     repo.git(&["update-ref", "refs/remotes/origin/main", "main"]);
-    repo.git(&["remote", "add", "origin", repo.top().to_str().unwrap()]);
+    repo.git(&["remote", "add", "origin", repo.temp_dir().to_str().unwrap()]);
     let new = "  new-store: {type: s3, endpoint: 'https://new.example', bucket: new, credentialsSecret: keys}\n";
     repo.append("leeward.yaml", new);
 
@@ -156,7 +156,7 @@ fn a_cluster_without_storages_has_nothing_to_move() {
 fn a_git_hint_changes_to_the_directory_of_the_repo_flag() {
     let repo = repo_with_cluster("1.19.0", BACKUP);
     repo.git(&["branch", "leeward"]);
-    let repo_path = repo.repo().display().to_string();
+    let repo_path = repo.path().display().to_string();
     let run = run_with_inline_target(&repo, "propose", &["--repo", &repo_path, "--storage", "minio-a"]);
     assert_error_ends_with(&run, &format!("\nhint: git -C {repo_path} branch -m leeward kept-leeward\n"));
 }

@@ -31,7 +31,8 @@ fn a_flag_with_one_possible_value_can_be_omitted() {
     assert_eq!(summarize(&inferred), summarize(&explicit));
     assert_eq!(inferred["next"], "leeward propose --storage minio-a");
 
-    std::fs::write(repo.top().join("diagnosis.json"), include_str!("../../fixtures/released/diagnosis.json")).unwrap();
+    std::fs::write(repo.temp_dir().join("diagnosis.json"), include_str!("../../fixtures/released/diagnosis.json"))
+        .unwrap();
     assert_eq!(summarize(&run_json(&repo, &["plan", "--diagnosis", "../diagnosis.json"])), summarize(&explicit));
 
     // Without the monthly backups on `archive`, the clusters use one endpoint.
@@ -50,9 +51,9 @@ fn one_error_names_everything_that_is_missing() {
     repo.commit("a second target");
     let expected = "error: `--storage` is missing: backups go to `minio-a`, `archive`; `--to` is missing: `leeward.yaml` has the \
                 targets `minio-b`, `minio-c`, `nas`\nhint: leeward plan --reason disk --storage minio-a --to minio-b\n";
-    repo.refuses(&["plan", "--reason", "disk"], 2, expected);
+    repo.assert_refuses(&["plan", "--reason", "disk"], 2, expected);
     // The hint guesses values, so it suggests `plan`, which commits nothing.
-    repo.refuses(&["propose", "--reason", "disk"], 2, expected);
+    repo.assert_refuses(&["propose", "--reason", "disk"], 2, expected);
 }
 
 #[test]
@@ -63,7 +64,7 @@ fn prompts_for_missing_flags_on_a_terminal() {
     // `script` gives leeward a pseudo-terminal.
     let plan_on_terminal = |flags: &str, input: &str| {
         let line = format!("printf '{input}' | script -qec 'leeward plan {flags}' /dev/null");
-        Run::of(&mut repo.shell_command(&line))
+        Run::from_command(&mut repo.shell_command(&line))
     };
     // The first choice, 7, is out of range.
     let run = plan_on_terminal("", "7\\n1\\nminio-c\\n");
@@ -103,7 +104,7 @@ fn a_buffer_needs_a_size_and_keeps_its_name() {
     repo.commit("no volumes");
     let expected = "error: `--size` is missing: the size of one volume, which has to hold one backup\n\
                 hint: leeward plan --storage minio-a --action buffer --size 200Gi\n";
-    repo.refuses(&buffer, 2, expected);
+    repo.assert_refuses(&buffer, 2, expected);
 
     let sized = |size: &'static str| [&buffer[..], &["--size", size]].concat();
     assert_eq!(run_json(&repo, &sized("1Gi"))["target"], "buffer");
@@ -127,5 +128,5 @@ fn a_merged_incident_hides_no_other_outage() {
     // Backups on the buffer can move to S3, so `nas` is a candidate too.
     let expected = "error: `--storage` is missing: backups go to `nas`, `archive`\n\
                 hint: leeward plan --to minio-b --storage nas\n";
-    repo.refuses(&["plan", "--to", "minio-b"], 2, expected);
+    repo.assert_refuses(&["plan", "--to", "minio-b"], 2, expected);
 }

@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::gitops::{FAILOVER, failover};
+use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{Run, TestRepo};
 
 /// The manifest that both clusters share.
@@ -145,7 +145,7 @@ fn a_reason_is_sanitized_in_the_report_the_incident_and_the_commit() {
     .enumerate()
     {
         let repo = TestRepo::gitops();
-        let run = repo.leeward_details(&failover(&["--reason", reason]));
+        let run = repo.leeward_details(&failover_with(&["--reason", reason]));
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{number}: {run:?}");
         assert!(run.stdout.contains(&format!("  reason    {expected}\n")), "{number}: {run:?}");
 
@@ -184,14 +184,14 @@ fn next_commands_quote_paths_and_name_the_remote() {
     let run = repo.leeward(&FAILOVER);
     assert_eq!(next(&run), format!("git show {branch}"));
 
-    let path_with_space = repo.top().join("a folder");
+    let path_with_space = repo.temp_dir().join("a folder");
     repo.git(&["clone", "-q", "-o", "up", "--branch", "main", ".", path_with_space.to_str().unwrap()]);
     let args = [&FAILOVER[..], &["--incident", "other", "--repo", path_with_space.to_str().unwrap()]].concat();
     let run = repo.leeward(&args);
     assert_eq!(run.code, 0, "{run:?}");
     assert_eq!(next(&run), format!("git -C '{}' push -u up leeward/other/protect", path_with_space.display()));
 
-    let demo = repo.top().join("the demo");
+    let demo = repo.temp_dir().join("the demo");
     let run = repo.leeward(&["demo", "--dir", demo.to_str().unwrap()]);
     assert!(run.stdout.contains(&format!("\n  cd '{}'\n", demo.display())), "{run:?}");
     assert_eq!(run.stdout.matches("the demo").count(), 1, "{run:?}");

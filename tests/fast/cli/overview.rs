@@ -51,7 +51,7 @@ fn reports_a_broken_root_as_not_read() {
 fn prints_the_usage_outside_a_repository() {
     let repo = TestRepo::empty();
 
-    let run = Run::of(repo.leeward_command(&[]).env_clear().current_dir(repo.top()));
+    let run = Run::from_command(repo.leeward_command(&[]).env_clear().current_dir(repo.temp_dir()));
 
     assert!(run.code == 2 && run.stderr.contains("Usage: leeward"), "{run:?}");
 }

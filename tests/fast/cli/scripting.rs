@@ -9,7 +9,7 @@ use crate::support::repo::TestRepo;
 fn usage_errors_are_reported_as_json() {
     let repo = TestRepo::gitops();
     let usage_error = |args: &[&str], variables: &[(&str, &str)]| {
-        let run = repo.leeward_with(args, variables);
+        let run = repo.leeward_with_env(args, variables);
         assert_eq!(run.code, 2, "{args:?}: {run:?}");
         assert!(!run.stderr.is_empty(), "{args:?}");
         let failure = run.json();
@@ -28,7 +28,7 @@ fn usage_errors_are_reported_as_json() {
     let error = usage_error(&conflicting, &[("LEEWARD_FORMAT", "json")]);
     assert_eq!(error, "the argument '--all' cannot be used with '--cluster'");
     for args in [&["--help"][..], &["--version"], &["plan", "--help", "--format", "json"]] {
-        let run = repo.leeward_with(args, &[("LEEWARD_FORMAT", "json")]);
+        let run = repo.leeward_with_env(args, &[("LEEWARD_FORMAT", "json")]);
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{args:?}: {run:?}");
         assert!(run.stdout.contains("leeward"), "{run:?}");
     }
@@ -68,23 +68,23 @@ fn irrelevant_or_overridden_variables_are_ignored() {
         &[("LEEWARD_ALL", "1")],
         &[("LEEWARD_ALL", "no"), ("LEEWARD_ONLY_STORAGE", "0")],
     ] {
-        assert_eq!(repo.leeward_with(&plan, variables), expected, "{variables:?}");
+        assert_eq!(repo.leeward_with_env(&plan, variables), expected, "{variables:?}");
     }
 
     let inline = ["--endpoint", "https://c.example", "--bucket", "b", "--credentials-secret", "k", "--to", "c"];
     let inline = [&plan[..plan.len() - 2], &inline].concat();
-    let run = repo.leeward_with(&inline, &[("LEEWARD_SIZE", "1Gi")]);
+    let run = repo.leeward_with_env(&inline, &[("LEEWARD_SIZE", "1Gi")]);
     assert_eq!(run, repo.leeward(&inline));
     assert_eq!(run.code, 0, "{run:?}");
 
     let all = ["plan", "--all", "--storage", "minio-a", "--to", "minio-b"];
-    let run = repo.leeward_with(&all, &[("LEEWARD_CLUSTER", "pxc-a/cluster1")]);
+    let run = repo.leeward_with_env(&all, &[("LEEWARD_CLUSTER", "pxc-a/cluster1")]);
     assert_eq!(run, repo.leeward(&all));
 
     let by_variable = ["plan", "--storage", "minio-a", "--to", "minio-b"];
-    repo.leeward_with(&by_variable, &[("LEEWARD_ALL", "yes")]).success();
+    repo.leeward_with_env(&by_variable, &[("LEEWARD_ALL", "yes")]).success();
     let both = [("LEEWARD_ALL", "yes"), ("LEEWARD_CLUSTER", "pxc-a/cluster1")];
-    assert_eq!(repo.leeward_with(&by_variable, &both).code, 2);
-    assert_eq!(repo.leeward_with(&plan, &[("LEEWARD_ALL", "maybe")]).code, 2);
-    repo.leeward_with(&["demo"], &both).success();
+    assert_eq!(repo.leeward_with_env(&by_variable, &both).code, 2);
+    assert_eq!(repo.leeward_with_env(&plan, &[("LEEWARD_ALL", "maybe")]).code, 2);
+    repo.leeward_with_env(&["demo"], &both).success();
 }

@@ -30,7 +30,7 @@ fn diagnose_with_endpoints(bytes: &[u8], endpoints: &[&str]) -> Diagnosis {
     let mut scanner = Scanner::new("log").pasted();
     scanner.feed(bytes);
     let endpoints = endpoints.iter().map(|endpoint| (*endpoint).to_owned()).collect();
-    diagnose(&Evidence { logs: vec![scanner.finish()], places: endpoints, ..Evidence::default() })
+    diagnose(&Evidence { logs: vec![scanner.finish()], endpoints, ..Evidence::default() })
 }
 
 /// The names of the excerpts, by expected cause and then by diagnosed cause.

@@ -134,8 +134,8 @@ fn a_log_without_a_known_error_exits_with_4() {
 #[test]
 fn a_missing_compressed_or_unreadable_log_is_refused() {
     let repo = repo_with_log("x");
-    std::fs::write(repo.repo().join("pod.log.gz"), [0x1f, 0x8b, 8, 0]).unwrap();
-    std::fs::create_dir(repo.repo().join("logs")).unwrap();
+    std::fs::write(repo.path().join("pod.log.gz"), [0x1f, 0x8b, 8, 0]).unwrap();
+    std::fs::create_dir(repo.path().join("logs")).unwrap();
     for (file, expected) in [
         ("none.log", "error: failed to read log `none.log`\ncaused by: no such file\nhint: --log FILE\n"),
         ("logs", "error: failed to read log `logs`\ncaused by: it is a folder\nhint: --log FILE\n"),
@@ -159,7 +159,7 @@ fn a_log_needs_no_flag() {
     assert_eq!((expected.code, repo.leeward(&["diagnose", "pod.log"])), (0, expected.clone()));
 
     let variable = [("LEEWARD_LOG", "other.log")];
-    assert_eq!(repo.leeward_with(&["diagnose", "pod.log"], &variable), expected);
+    assert_eq!(repo.leeward_with_env(&["diagnose", "pod.log"], &variable), expected);
 
     let run = run_with_stdin(&repo, &["diagnose"], UNKNOWN_KEY_LOG.as_bytes());
     assert_eq!((run.code, run.stdout), (0, expected.stdout.replace("pod.log", "stdin")));
@@ -171,7 +171,7 @@ fn a_log_needs_no_flag() {
 #[test]
 fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     let repo = TestRepo::empty();
-    let mut file = std::io::BufWriter::new(std::fs::File::create(repo.repo().join("pod.log")).unwrap());
+    let mut file = std::io::BufWriter::new(std::fs::File::create(repo.path().join("pod.log")).unwrap());
     let line = "261122 03:01:10 xbcloud: [1] successfully uploaded chunk: c1-full/app/AccessDenied.ibd.00000000000000000017, size: 10485760\n";
     let lines = 50_000_000 / line.len();
     for number in 0..lines {
@@ -185,7 +185,11 @@ fn a_log_of_fifty_megabytes_is_read_in_little_memory() {
     )
     .unwrap();
     file.into_inner().unwrap();
-    let run = repo.run(&["sh", "-c", "ulimit -v 400000; exec \"$@\"", "sh"], &["diagnose", "--log", "pod.log"], &[]);
+    let run = repo.leeward_through(
+        &["sh", "-c", "ulimit -v 400000; exec \"$@\"", "sh"],
+        &["diagnose", "--log", "pod.log"],
+        &[],
+    );
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.starts_with("QuotaExceeded: "), "{run:?}");
     assert!(run.stdout.contains(&format!("pod.log:{}\n", lines + 2)), "{run:?}");

@@ -55,7 +55,7 @@ fn the_suggested_plan_repeats_the_repo_flag() {
         "minio-b": FakeS3::start().spec("b"),
     }));
     repo.write("sub/note", "");
-    let repo_path = repo.repo().display().to_string();
+    let repo_path = repo.path().display().to_string();
     let run = repo.leeward(&["diagnose", "--cluster", "db", "--repo", &repo_path]);
     assert_eq!(
         next_command(&run),
@@ -89,7 +89,8 @@ fn an_unknown_name_gets_a_note_and_is_not_repeated() {
     assert_eq!(diagnose(&["--cluster", "db", "--storage", "minio-a"]).stderr, "");
 
     // An empty repository gives no reason to doubt the name.
-    let run = TestRepo::empty().leeward_with(&["diagnose", "--log", "nosuch.log", "--cluster", "x"], &KEY_VARIABLES);
+    let run =
+        TestRepo::empty().leeward_with_env(&["diagnose", "--log", "nosuch.log", "--cluster", "x"], &KEY_VARIABLES);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(!one_line(&run.stderr).contains("Git has no cluster"), "{run:?}");
 }
@@ -102,8 +103,8 @@ fn a_suggested_probe_declares_whether_it_writes_to_the_storage() {
     for (flag, writes) in
         [("--as-target", json!(["storage"])), ("--write-probe", json!(["storage"])), ("--no-verify-tls", json!([]))]
     {
-        let run =
-            TestRepo::empty().leeward_with(&["diagnose", "--probe", &url, flag, "--format", "json"], &KEY_VARIABLES);
+        let run = TestRepo::empty()
+            .leeward_with_env(&["diagnose", "--probe", &url, flag, "--format", "json"], &KEY_VARIABLES);
 
         let next_step = &run.json()["next_step"];
         assert_eq!(next_step["args"], json!(["leeward", "diagnose", "--probe", url, flag]), "{run:?}");

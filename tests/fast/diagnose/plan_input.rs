@@ -8,9 +8,9 @@ use crate::support::repo::TestRepo;
 /// Returns the example repository, with the diagnosis of this log in `../diagnosis.json`.
 fn repo_with_diagnosis(log: &str) -> TestRepo {
     let repo = TestRepo::gitops();
-    std::fs::write(repo.top().join("pod.log"), log).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), log).unwrap();
     let run = repo.leeward(&["diagnose", "--log", "../pod.log", "--format", "json"]);
-    std::fs::write(repo.top().join("diagnosis.json"), run.stdout).unwrap();
+    std::fs::write(repo.temp_dir().join("diagnosis.json"), run.stdout).unwrap();
     repo
 }
 
@@ -44,7 +44,7 @@ fn the_cause_and_its_log_line_are_committed_and_survive_a_rerun() {
 fn secrets_in_an_edited_diagnosis_are_not_committed() {
     let mut repo = repo_with_diagnosis(UNREACHABLE_LOG);
     repo.enable_details();
-    let file = repo.top().join("diagnosis.json");
+    let file = repo.temp_dir().join("diagnosis.json");
     let mut value: Value = serde_json::from_str(&std::fs::read_to_string(&file).unwrap()).unwrap();
     value["evidence"][0]["text"] =
         "AWS_SECRET_ACCESS_KEY=sesame1 mc admin user add r bob sesame2 https://u:sesame3@h/".into();
@@ -99,7 +99,7 @@ fn an_action_that_the_cause_does_not_call_for_is_a_finding() {
 fn a_file_that_is_not_a_diagnosis_is_refused() {
     let repo = TestRepo::gitops();
     let error_for = |text: &str| {
-        std::fs::write(repo.top().join("diagnosis.json"), text).unwrap();
+        std::fs::write(repo.temp_dir().join("diagnosis.json"), text).unwrap();
         let run = repo.leeward(&[&["plan"], &FAILOVER_FLAGS[..]].concat());
         assert_eq!((run.code, run.stdout.as_str()), (3, ""), "{run:?}");
         run.stderr

@@ -10,9 +10,9 @@ const PLAN: [&str; 7] = ["plan", "--to", "minio-b", "--diagnosis", "../diagnosis
 
 /// Diagnoses a log, writes the report to `../diagnosis.json` and returns its subject.
 fn save_diagnosis(repo: &TestRepo, log: &str, flags: &[&str]) -> Value {
-    std::fs::write(repo.top().join("pod.log"), log).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), log).unwrap();
     let run = repo.leeward(&[&["diagnose", "--log", "../pod.log", "--format", "json"], flags].concat());
-    std::fs::write(repo.top().join("diagnosis.json"), &run.stdout).unwrap();
+    std::fs::write(repo.temp_dir().join("diagnosis.json"), &run.stdout).unwrap();
     run.json()["subject"].take()
 }
 
@@ -63,7 +63,7 @@ fn without_a_storage_name_the_endpoint_is_compared() {
     let subject = save_diagnosis(&elsewhere, "(InvalidAccessKeyId) https://minio.z.example:9000/pxc-a\n", &[]);
     assert_eq!(subject, json!({"clusters": [], "storages": []}));
 
-    std::fs::copy(elsewhere.top().join("diagnosis.json"), repo.top().join("diagnosis.json")).unwrap();
+    std::fs::copy(elsewhere.temp_dir().join("diagnosis.json"), repo.temp_dir().join("diagnosis.json")).unwrap();
     let warnings: Vec<[String; 3]> = subject_warnings(&repo, &cluster_a);
     assert_eq!(warnings.len(), 1, "{warnings:?}");
     assert!(
@@ -74,10 +74,10 @@ fn without_a_storage_name_the_endpoint_is_compared() {
     assert!(subject_warnings(&repo, &cluster_a).is_empty());
 
     // A diagnosis from an earlier release has no subject.
-    let text = std::fs::read_to_string(repo.top().join("diagnosis.json")).unwrap();
+    let text = std::fs::read_to_string(repo.temp_dir().join("diagnosis.json")).unwrap();
     let mut old: Value = serde_json::from_str(&text).unwrap();
     old.as_object_mut().unwrap().remove("subject").unwrap();
-    std::fs::write(repo.top().join("diagnosis.json"), old.to_string()).unwrap();
+    std::fs::write(repo.temp_dir().join("diagnosis.json"), old.to_string()).unwrap();
     assert!(subject_warnings(&repo, &cluster_a).is_empty());
 }
 

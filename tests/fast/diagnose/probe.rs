@@ -9,7 +9,7 @@ use crate::support::text::one_line;
 
 fn probe(url: &str, flags: &[&str]) -> Run {
     let args = [&["diagnose", "--probe", url], flags].concat();
-    TestRepo::empty().leeward_with(&args, &KEY_VARIABLES)
+    TestRepo::empty().leeward_with_env(&args, &KEY_VARIABLES)
 }
 
 /// Probes a storage, checks that no key is printed, and returns the cause.
@@ -102,7 +102,7 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     let twenty_minutes_behind = [KEY_VARIABLES[0], KEY_VARIABLES[1], ("LEEWARD_NOW", "2026-11-22T09:40:00Z")];
 
     // An accepted signature outweighs the server's `Date` header.
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url()], &twenty_minutes_behind);
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &twenty_minutes_behind);
     assert!(run.stdout.starts_with("Healthy: "), "{run:?}");
     assert!(one_line(&run.stdout).contains("clock +1200 s, signatures taken all the same; "), "{run:?}");
 
@@ -111,7 +111,7 @@ fn clock_skew_is_the_cause_only_if_no_signed_request_succeeded() {
     assert!(one_line(&run.stdout).contains(note), "{run:?}");
 
     // Without keys, the header is the only evidence.
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url()], &twenty_minutes_behind[2..]);
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &twenty_minutes_behind[2..]);
     assert!(
         run.stdout.starts_with("ClockSkew: the clocks of the node and the storage differ too much (likely)\n"),
         "{run:?}"
@@ -145,7 +145,7 @@ fn a_disagreement_between_logs_and_probe_is_reported() {
     repo.enable_details();
     repo.write("pod.log", "Connect timeout on endpoint URL: \"http://minio/pxc-a\"\n");
     let storage = FakeS3::start();
-    let run = repo.leeward_with(
+    let run = repo.leeward_with_env(
         &["diagnose", "--log", "pod.log", "--probe", &storage.probe_url(), "--save", "bundle"],
         &KEY_VARIABLES,
     );

@@ -16,7 +16,7 @@ fn a_server_or_a_log_cannot_forge_a_probe_result() {
     let success_line = "probe: every step was answered as it should be, the marker's too";
     let storage = FakeS3::start().on(starts_with("GET /pxc-a"), s3_error(403, &format!("X\n{success_line}\n")));
     let repo = TestRepo::empty();
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url()], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("AccessDenied: ") && run.stdout.contains("error occurred (403) when"), "{run:?}");
 
     repo.write(
@@ -36,7 +36,7 @@ fn credentials_that_a_proxy_echoes_are_masked() {
     let mut repo = TestRepo::empty();
     repo.enable_details();
     let variables = [KEY_VARIABLES[0], KEY_VARIABLES[1], ("AWS_SESSION_TOKEN", "sesame+token/12")];
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url(), "--save", "bundle"], &variables);
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--save", "bundle"], &variables);
     let output = format!("{}{}{}", run.stdout, run.stderr, repo.read("bundle/logs/01.log"));
     assert!(output.contains("***") && !output.contains("sesame") && !output.contains("0123456789abcdef"), "{output}");
 
@@ -52,7 +52,7 @@ fn a_clock_skew_that_backups_tolerate_is_not_a_cause() {
     let now = |now| [KEY_VARIABLES[0], KEY_VARIABLES[1], ("LEEWARD_NOW", now)];
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url()], &now("2026-11-22T09:53:00Z"));
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &now("2026-11-22T09:53:00Z"));
     assert!(run.stdout.starts_with("Healthy: ") && one_line(&run.stdout).contains("clock +420 s"), "{run:?}");
 }
 
@@ -61,7 +61,7 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
     let storage = FakeS3::start().on(is_signed, s3_error(403, "InvalidAccessKeyId"));
     let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("AccessKeyUnknown: "), "{run:?}");
     assert!(run.stdout.lines().next().unwrap().ends_with(" (possible)"), "{run:?}");
     assert!(one_line(&run.stdout).contains("; keys of the environment; "), "{run:?}");
@@ -76,7 +76,7 @@ fn rejected_keys_from_the_environment_do_not_justify_a_rotation() {
     // A session token from the environment is not sent over plain HTTP to an endpoint that came from Git.
     storage.server.clear_requests();
     let variables = [KEY_VARIABLES[0], KEY_VARIABLES[1], ("AWS_SESSION_TOKEN", "sesame-token")];
-    let run = repo.leeward_with(&["diagnose", "--cluster", "db"], &variables);
+    let run = repo.leeward_with_env(&["diagnose", "--cluster", "db"], &variables);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(
         one_line(&run.stdout)
@@ -169,8 +169,8 @@ fn probe_flags_without_a_probe_are_refused() {
 fn the_write_probe_writes_once_per_selected_location_and_key() {
     let storage = FakeS3::start();
     let repo = repo_with_storages(&json!({"a-copy": storage.spec("a"), "minio-a": storage.spec("a")}));
-    let run =
-        repo.leeward_with(&["diagnose", "--cluster", "db", "--storage", "minio-a", "--write-probe"], &KEY_VARIABLES);
+    let run = repo
+        .leeward_with_env(&["diagnose", "--cluster", "db", "--storage", "minio-a", "--write-probe"], &KEY_VARIABLES);
     assert!(
         run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (certain)\n"),
         "{run:?}"
@@ -196,7 +196,7 @@ fn a_write_with_an_unknown_result_is_deleted_and_reported() {
     let storage = FakeS3::start().on(starts_with("PUT"), Response::new(504, "<html>Gateway Timeout</html>"));
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
     assert_eq!(storage.count_requests(starts_with("DELETE")), 1, "{run:?}");
 
     let output = one_line(&run.stdout);
@@ -210,7 +210,7 @@ fn an_undeletable_version_of_the_test_object_is_not_a_fault() {
         .on(url_contains("versionId="), s3_error(403, "AccessDenied"));
     let mut repo = TestRepo::empty();
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
     assert!(
         run.stdout.starts_with("Healthy: the evidence shows no reason why the next backup should fail (certain)\n"),
         "{run:?}"

@@ -14,7 +14,7 @@ const ACCESS_DENIED_LOG: &str =
 /// Returns the example repository, with the log in `../pod.log`.
 fn repo_with_log(log: &str) -> TestRepo {
     let repo = TestRepo::gitops();
-    std::fs::write(repo.top().join("pod.log"), log).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), log).unwrap();
     repo
 }
 
@@ -67,7 +67,7 @@ fn several_targets_are_listed_and_none_is_chosen() {
 /// Returns a repository with one cluster that backs up to the failed storage `a`. `storages` appends YAML entries.
 fn minimal_repo(storages: &str) -> TestRepo {
     let repo = TestRepo::empty();
-    std::fs::write(repo.top().join("pod.log"), UNREACHABLE_LOG).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), UNREACHABLE_LOG).unwrap();
     repo.write("kustomization.yaml", "resources: [cluster.yaml]\n");
     let cluster = format!(
         "apiVersion: pxc.percona.com/v1\nkind: PerconaXtraDBCluster\nmetadata: {{name: c1, namespace: pxc}}\n\
@@ -148,7 +148,7 @@ fn saved_evidence_gives_the_same_report_outside_the_repository() {
 
     let in_repo = repo.leeward(&["diagnose", "--evidence", "../kept"]);
     let elsewhere = TestRepo::empty();
-    let kept = repo.top().join("kept");
+    let kept = repo.temp_dir().join("kept");
     let outside_repo = elsewhere.leeward(&["diagnose", "--evidence", kept.to_str().unwrap()]);
     assert_eq!((&in_repo, &outside_repo), (&saved, &saved));
 }
@@ -159,7 +159,7 @@ fn the_markdown_plan_includes_the_risk_clock_of_the_diagnosis() {
     let diagnosis =
         repo.leeward(&["diagnose", "--log", "../pod.log", "--cluster", "pxc-a/cluster1", "--format", "json"]);
     let text = diagnosis.stdout.replace("\"daily\"", "\"https://pat:sesame@h|x\"");
-    std::fs::write(repo.top().join("diagnosis.json"), text).unwrap();
+    std::fs::write(repo.temp_dir().join("diagnosis.json"), text).unwrap();
     let plan = ["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "minio-b"];
     let markdown = repo.leeward(&[&plan[..], &["--diagnosis", "../diagnosis.json", "--format", "markdown"]].concat());
     assert!(markdown.stdout.contains("\n  clock     point in time: on\n"), "{markdown:?}");
@@ -176,7 +176,7 @@ const TARGET_UNREACHABLE_LOG: &str =
 #[test]
 fn a_storage_that_an_open_incident_left_is_not_proposed() {
     let repo = TestRepo::gitops();
-    std::fs::write(repo.top().join("pod.log"), TARGET_UNREACHABLE_LOG).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), TARGET_UNREACHABLE_LOG).unwrap();
     let next = |report: &Value| report["next"].as_str().unwrap().to_owned();
     let flags = ["--cluster", "pxc-a/cluster1"];
     let target = |host: &str| {
@@ -198,7 +198,7 @@ fn a_storage_that_an_open_incident_left_is_not_proposed() {
     target("minio.c.example");
     assert!(next(&diagnose_json(&repo, &flags)).ends_with(" --to other"));
 
-    std::fs::write(repo.top().join("pod.log"), UNREACHABLE_LOG).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), UNREACHABLE_LOG).unwrap();
     let report = diagnose_json(&repo, &flags);
     let advice = "incident `minio-a-1122` has already moved backups away from `minio.a.example:9000`";
     assert_eq!(report["advice"], advice, "{report}");
@@ -216,7 +216,7 @@ fn a_storage_that_the_evidence_is_not_about_is_not_moved() {
     // If the log has errors for `archive` too, the flag is respected.
     let both =
         UNREACHABLE_LOG.to_owned() + &UNREACHABLE_LOG.replace("minio.a.example:9000", "s3.eu-central-1.amazonaws.com");
-    std::fs::write(repo.top().join("pod.log"), both).unwrap();
+    std::fs::write(repo.temp_dir().join("pod.log"), both).unwrap();
     assert_eq!(diagnose_json(&repo, &["--storage", "archive"])["next"], "leeward plan --storage archive --to minio-b");
 }
 
@@ -225,7 +225,7 @@ fn the_working_directory_does_not_change_the_cause() {
     let unknown_host_log = UNREACHABLE_LOG.replace("minio.a", "minio.z");
     let inside = repo_with_log(&unknown_host_log);
     let outside = TestRepo::empty();
-    std::fs::write(outside.top().join("pod.log"), &unknown_host_log).unwrap();
+    std::fs::write(outside.temp_dir().join("pod.log"), &unknown_host_log).unwrap();
     let in_repo = diagnose_json(&inside, &[]);
     let outside_repo = diagnose_json(&outside, &[]);
     assert_eq!(in_repo["cause"], outside_repo["cause"]);

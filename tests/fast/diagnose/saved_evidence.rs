@@ -45,11 +45,11 @@ fn evidence_from_an_earlier_release_gives_the_same_report() {
 fn a_failed_save_leaves_no_files_that_block_a_retry() {
     let repo = TestRepo::empty();
     repo.write("pod.log", "(InvalidAccessKeyId)\n");
-    std::fs::create_dir(repo.repo().join("kept")).unwrap();
+    std::fs::create_dir(repo.path().join("kept")).unwrap();
     for folder in ["new", "kept"] {
         let run = repo.leeward(&["diagnose", "--log", "pod.log", "--log", "nosuch.log", "--save", folder]);
         assert!(run.code == 3 && run.stderr.contains("failed to read log `nosuch.log`"), "{run:?}");
-        assert_eq!(repo.repo().join(folder).exists(), folder == "kept");
+        assert_eq!(repo.path().join(folder).exists(), folder == "kept");
 
         let run = repo.leeward(&["diagnose", "--log", "pod.log", "--save", folder]);
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
@@ -65,7 +65,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
         .into_iter()
         .chain("password: sesame-street\r\nAccess Denied.\r\n".encode_utf16().flat_map(u16::to_le_bytes))
         .collect();
-    std::fs::write(repo.repo().join("wide.log"), utf16_log).unwrap();
+    std::fs::write(repo.path().join("wide.log"), utf16_log).unwrap();
     let sources = ["--log", "pod.log", "--log", "wide.log", "--log", "-", "--storage", "minio-a", "--to", "minio-b"];
     for format in ["text", "markdown", "json"] {
         let bundle = format!("bundle-{format}");
@@ -77,7 +77,7 @@ fn saved_evidence_gives_an_identical_report_and_contains_no_secret() {
         let again = repo.leeward(&["diagnose", "--format", format, "--evidence", &bundle]);
         assert_eq!(again, first);
 
-        let saved = files_below(&repo.repo().join(&bundle));
+        let saved = files_below(&repo.path().join(&bundle));
         assert_eq!(saved.len(), 4);
 
         for (path, bytes) in saved {
@@ -116,7 +116,7 @@ fn an_index_that_is_invalid_or_points_outside_its_folder_is_refused() {
     );
     assert!(error_for("{").contains("caused by: `evidence.json`: "));
 
-    std::os::unix::fs::symlink(repo.repo().join("pod.log"), repo.repo().join("bundle/link.log")).unwrap();
+    std::os::unix::fs::symlink(repo.path().join("pod.log"), repo.path().join("bundle/link.log")).unwrap();
     assert!(error_for(&index("link.log")).contains("caused by: `link.log` is a link\n"));
 
     let run = repo.leeward(&["diagnose", "--evidence", "nowhere"]);

@@ -20,7 +20,7 @@ fn the_failed_storage_is_the_cause_and_a_working_one_is_the_target() {
         "local": {"type": "filesystem"},
     }));
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env"], &[]);
+    let run = repo.leeward_with_env(&["diagnose", "--cluster", "db", "--credentials", "minio-b=keys.env"], &[]);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(
         run.stderr.contains("failed to read credentials `keys.env`") && run.stderr.contains("no such file"),
@@ -57,7 +57,7 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
     let storage_b = FakeS3::start();
     let mut repo = repo_with_storages(&json!({"minio-a": storage_a.spec("a"), "minio-b": storage_b.spec("b")}));
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--cluster", "pxc/db", "--storage", "minio-a"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("SecretKeyWrong: "), "{run:?}");
 
     let next = "Next: leeward diagnose --cluster pxc/db --storage minio-a --credentials FILE\n";
@@ -65,7 +65,7 @@ fn keys_without_a_storage_name_are_used_only_for_the_selected_storage() {
     assert_eq!((storage_a.count_requests(is_signed), storage_b.count_requests(is_signed)), (2, 0));
 
     // Without `--storage`, leeward cannot know where the keys belong, so it sends no further signed request.
-    let run = repo.leeward_with(&["diagnose", "--cluster", "pxc/db"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--cluster", "pxc/db"], &KEY_VARIABLES);
     assert_eq!((run.code, storage_a.count_requests(is_signed)), (4, 2), "{run:?}");
     assert!(run.stdout.contains("no right tried"), "{run:?}");
 }
@@ -91,8 +91,8 @@ fn an_endpoint_without_a_scheme_is_a_configuration_error() {
             "caBundle": {"name": "ca", "key": "ca.crt"},
         },
     });
-    let run =
-        repo_with_storages(&json!({"minio-a": bundle})).leeward_with(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
+    let run = repo_with_storages(&json!({"minio-a": bundle}))
+        .leeward_with_env(&["diagnose", "--cluster", "db"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("EndpointUnreachable: "), "{run:?}");
 }
 
@@ -101,7 +101,7 @@ fn a_test_object_that_cannot_be_deleted_is_reported() {
     let storage = FakeS3::start().on(starts_with("DELETE"), s3_error(403, "AccessDenied"));
     let mut repo = repo_with_storages(&json!({"minio-a": storage.spec("a")}));
     repo.enable_details();
-    let run = repo.leeward_with(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("AccessDenied: "), "{run:?}");
 
     let mut requests = storage.request_lines();
@@ -121,7 +121,7 @@ fn a_test_object_that_cannot_be_deleted_is_reported() {
 fn a_refused_write_is_not_followed_by_a_delete() {
     let storage = FakeS3::start().on(starts_with("PUT"), s3_error(507, "XMinioStorageFull"));
     let run = repo_with_storages(&json!({"minio-a": storage.spec("a")}))
-        .leeward_with(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
+        .leeward_with_env(&["diagnose", "--cluster", "db", "--write-probe"], &KEY_VARIABLES);
     assert!(run.stdout.starts_with("StorageFull: "), "{run:?}");
     assert_eq!(storage.count_requests(starts_with("DELETE")), 0);
 }

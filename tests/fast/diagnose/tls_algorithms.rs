@@ -42,14 +42,14 @@ fn create_certificates(repo: &TestRepo, algorithms: &Algorithms) {
             openssl x509 -req -{digest} -CA ca.pem -CAkey ca.key -set_serial 1 -extfile extensions -out server.pem"
     );
 
-    let output = repo.command("sh").args(["-ec", &script]).current_dir(repo.top()).output().unwrap();
+    let output = repo.command("sh").args(["-ec", &script]).current_dir(repo.temp_dir()).output().unwrap();
     assert!(output.status.success(), "{output:?}");
 }
 
 /// Returns a TLS configuration with the certificate from [`create_certificates`].
 fn server_config(repo: &TestRepo, version: &'static SupportedProtocolVersion) -> ServerConfig {
-    let certificate = CertificateDer::from_pem_file(repo.top().join("server.pem")).unwrap();
-    let key = PrivateKeyDer::from_pem_file(repo.top().join("server.key")).unwrap();
+    let certificate = CertificateDer::from_pem_file(repo.temp_dir().join("server.pem")).unwrap();
+    let key = PrivateKeyDer::from_pem_file(repo.temp_dir().join("server.key")).unwrap();
     let builder = ServerConfig::builder_with_provider(Arc::new(rustls::crypto::aws_lc_rs::default_provider()));
     let builder = builder.with_protocol_versions(&[version]).unwrap().with_no_client_auth();
     builder.with_single_cert(vec![certificate], key).unwrap()
@@ -68,7 +68,7 @@ fn the_probe_verifies_each_algorithm() {
 
             for (ca, is_trusted) in [("../ca.pem", true), ("../other.pem", false)] {
                 let args = ["diagnose", "--probe", &url, "--ca-file", ca, "--format", "json"];
-                let run = repo.leeward_with(&args, &KEY_VARIABLES);
+                let run = repo.leeward_with_env(&args, &KEY_VARIABLES);
                 let report = run.json();
                 assert_eq!(report["cause"] == "Healthy", is_trusted, "{algorithms:?}, {version:?}: {run:?}");
             }
@@ -87,7 +87,7 @@ fn the_kubernetes_client_verifies_each_algorithm() {
         "spec": {"crVersion": "1.20.0"},
     });
     let api = FakeKubeApi::start(vec![cluster]);
-    let path = repo.top().join("kubeconfig");
+    let path = repo.temp_dir().join("kubeconfig");
     let mut kubeconfig: Value = serde_yaml::from_str(&api.kubeconfig()).unwrap();
 
     // The client also has to load a client key on each curve.

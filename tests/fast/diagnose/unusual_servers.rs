@@ -18,7 +18,7 @@ fn raw_server_url(bytes: &[u8]) -> String {
 /// Probes a URL and returns the run and its parsed report.
 fn probe_json(url: &str, flags: &[&str]) -> (Run, Value) {
     let args = [&["diagnose", "--probe", url, "--format", "json"], flags].concat();
-    let run = TestRepo::empty().leeward_with(&args, &KEY_VARIABLES);
+    let run = TestRepo::empty().leeward_with_env(&args, &KEY_VARIABLES);
     let report = run.json();
     (run, report)
 }
@@ -98,7 +98,7 @@ fn a_test_object_that_is_read_back_corrupted_is_reported() {
     ] {
         let storage = FakeS3::start().on(reads_marker, Response::new(200, body));
         let run = TestRepo::empty()
-            .leeward_with(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
+            .leeward_with_env(&["diagnose", "--probe", &storage.probe_url(), "--write-probe"], &KEY_VARIABLES);
         assert!(
             run.stdout.starts_with("S3Dialect: ") && run.stdout.lines().next().unwrap().ends_with(" (likely)"),
             "{run:?}"

@@ -8,8 +8,8 @@ fn verbose_logs_requests_without_keys_and_leaves_the_report_unchanged() {
     let storage = FakeS3::start();
     let bucket_url = format!("{}/pxc-a/", storage.endpoint());
     let repo = TestRepo::empty();
-    let quiet = repo.leeward_with(&["diagnose", "--probe", &storage.probe_url()], &KEY_VARIABLES);
-    let run = repo.leeward_with(&["diagnose", "-v", "--probe", &storage.probe_url()], &KEY_VARIABLES);
+    let quiet = repo.leeward_with_env(&["diagnose", "--probe", &storage.probe_url()], &KEY_VARIABLES);
+    let run = repo.leeward_with_env(&["diagnose", "-v", "--probe", &storage.probe_url()], &KEY_VARIABLES);
 
     // The report includes the response time, whose length can also move a line break.
     let without_timings = |text: &str| text.replace(|c: char| c.is_numeric() || c.is_whitespace(), "");

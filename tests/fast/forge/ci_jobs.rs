@@ -2,12 +2,12 @@
 
 use std::process::Command;
 
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 use serde_json::Value;
 
 use crate::forge::fixture::{BRANCH, CANARY, token_variable};
 use crate::forge::hosted_repo::{HostedRepo, LIVE_OBJECTS_FILE, run_without_leak};
-use crate::support::action::{output, step};
+use crate::support::action::{action_command, action_output};
 use crate::support::git;
 use crate::support::repo::{Run, search_path_with_leeward};
 
@@ -41,7 +41,8 @@ fn gitlab_shell(repo: &HostedRepo, program: &str) -> Command {
 fn find_documented_yaml(matches: impl Fn(&Value) -> bool) -> Value {
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/pipelines.md")).unwrap();
     let blocks = page.split("```yaml\n").skip(1).filter_map(|rest| rest.split("\n```").next());
-    let mut documents = blocks.filter_map(|block| leeward::model::yaml::documents(block).ok()?.into_iter().next());
+    let mut documents =
+        blocks.filter_map(|block| leeward::model::yaml::parse_documents(block).ok()?.into_iter().next());
     documents.find(matches).unwrap()
 }
 
@@ -53,7 +54,7 @@ fn gitlab_job_script(name: &str) -> String {
 
 #[test]
 fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
-    let repo = HostedRepo::new(Kind::GitLab);
+    let repo = HostedRepo::new(ForgeKind::GitLab);
     let mut previous_dotenv = String::new();
     for operation in ["created", "none"] {
         let mut shell = gitlab_shell(&repo, "bash");
@@ -74,7 +75,7 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
         previous_dotenv = dotenv;
     }
     assert!(repo.local.read("leeward.md").starts_with("## Failover: incident minio-a-1122, "));
-    assert!(!repo.local.repo().join("burnt").exists());
+    assert!(!repo.local.path().join("burnt").exists());
     assert!(repo.forge.only_pull().body.contains(REASON));
     assert_eq!(author_and_committer(&repo), DEFAULT_IDENTITY);
     repo.assert_no_file_contains_token();
@@ -82,7 +83,7 @@ fn the_gitlab_propose_job_passes_its_results_to_later_jobs() {
 
 #[test]
 fn the_gitlab_preview_job_maintains_one_comment() {
-    let repo = HostedRepo::new(Kind::GitLab);
+    let repo = HostedRepo::new(ForgeKind::GitLab);
     repo.propose(&[]).success();
     let number = repo.forge.only_pull().number.to_string();
     repo.local.git(&["switch", "-q", "--detach", BRANCH]);
@@ -105,31 +106,31 @@ fn the_gitlab_preview_job_maintains_one_comment() {
 
 /// Runs the `propose` action. Returns the run and the content of its `GITHUB_OUTPUT` file.
 fn run_propose_action(repo: &HostedRepo, inputs: &[(&str, &str)], mut bash: Command) -> (Run, String) {
-    let outputs = repo.local.repo().join("../outputs");
+    let outputs = repo.local.path().join("../outputs");
     std::fs::write(&outputs, "").unwrap();
     let url = repo.forge.server.url();
-    let api = if repo.forge.kind == Kind::GitHub { "v3" } else { "v1" };
+    let api = if repo.forge.kind == ForgeKind::GitHub { "v3" } else { "v1" };
     bash.env("GITHUB_SERVER_URL", &url)
         .env("GITHUB_API_URL", format!("{url}/api/{api}"))
         .env("GITHUB_OUTPUT", &outputs);
     bash.env_remove(token_variable(repo.forge.kind));
     let alert = [("storage", "minio-a"), ("to", "minio-b"), ("token", CANARY)];
 
-    let run = run_without_leak(&mut step("propose", &[&alert, inputs].concat(), bash));
+    let run = run_without_leak(&mut action_command("propose", &[&alert, inputs].concat(), bash));
     (run, std::fs::read_to_string(outputs).unwrap())
 }
 
 #[test]
 fn the_propose_action_sets_its_outputs() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     for operation in ["created", "none"] {
         let inputs = [("reviewers", "ann,ben"), ("reason", REASON), ("draft", "")];
         let (run, text) = run_propose_action(&repo, &inputs, runner_shell(&repo, "bash"));
         assert_eq!(run.code, 0, "{run:?}");
 
         let number = repo.forge.only_pull().number;
-        let values =
-            ["operation", "pull-request-number", "branch", "exit-meaning"].map(|name| output(&text, name).unwrap());
+        let values = ["operation", "pull-request-number", "branch", "exit-meaning"]
+            .map(|name| action_output(&text, name).unwrap());
         assert_eq!(values, [operation, &number.to_string(), BRANCH, "done"]);
         assert_eq!(repo.forge.only_pull().reviewers, ["ann", "ben"]);
     }
@@ -139,7 +140,7 @@ fn the_propose_action_sets_its_outputs() {
 
 #[test]
 fn the_preview_action_compares_with_the_target_branch() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.local.git(&["push", "-q", "origin", "main:refs/heads/release"]);
     repo.propose(&["--base", "release"]).success();
     assert_eq!(repo.forge.only_pull().base, "release");
@@ -153,7 +154,7 @@ fn the_preview_action_compares_with_the_target_branch() {
         let number = repo.forge.only_pull().number;
         bash.env("GITHUB_REF", format!("refs/pull/{number}/merge")).env("GITHUB_BASE_REF", target_branch);
         let inputs = [("base", base), ("live", LIVE_OBJECTS_FILE), ("cluster", "pxc-a/cluster1"), ("token", CANARY)];
-        let run = run_without_leak(&mut step("preview", &inputs, bash));
+        let run = run_without_leak(&mut action_command("preview", &inputs, bash));
         assert_eq!(run.code, 0, "{run:?}");
         assert!(repo.forge.state().comments[0].body.contains("origin/release "), "{:?}", repo.forge.state().comments);
     }
@@ -162,7 +163,7 @@ fn the_preview_action_compares_with_the_target_branch() {
 
 #[test]
 fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
-    for kind in [Kind::GitHub, Kind::Gitea] {
+    for kind in [ForgeKind::GitHub, ForgeKind::Gitea] {
         let repo = HostedRepo::new(kind);
         let url = repo.forge.server.url();
         repo.local.git(&["config", &format!("http.{url}/.extraheader"), "AUTHORIZATION: basic d3Jvbmc6d3Jvbmc="]);
@@ -176,10 +177,10 @@ fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
         bash.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", "user.name").env("GIT_CONFIG_VALUE_0", "Robot");
         let (run, outputs) = run_propose_action(&repo, &[], bash);
         assert_eq!(run.code, 0, "{run:?}");
-        assert_eq!(output(&outputs, "operation").as_deref(), Some("created"), "{run:?}");
+        assert_eq!(action_output(&outputs, "operation").as_deref(), Some("created"), "{run:?}");
         assert_eq!(author_and_committer(&repo), "Robot <leeward@localhost> Robot <leeward@localhost>");
 
-        let scheme = if kind == Kind::GitHub { "Bearer" } else { "token" };
+        let scheme = if kind == ForgeKind::GitHub { "Bearer" } else { "token" };
         for request in repo.forge.server.requests().iter().filter(|request| request.path.starts_with("/api/")) {
             assert_eq!(request.headers["authorization"], format!("{scheme} {CANARY}"));
         }
@@ -189,7 +190,7 @@ fn the_token_input_overrides_credentials_of_the_job_and_the_checkout() {
 
 #[test]
 fn the_action_uses_a_configured_git_identity() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     let mut bash = runner_shell(&repo, "bash");
     bash.env("GIT_AUTHOR_NAME", "Ann").env("GIT_AUTHOR_EMAIL", "ann@example.org");
     repo.local.git(&["config", "user.name", "Robot"]);

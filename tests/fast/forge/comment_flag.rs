@@ -1,6 +1,6 @@
 //! Tests `--comment` of `leeward preview` and `leeward verify`, which posts the report on the pull request.
 
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 
 use crate::forge::fake::endpoints;
 use crate::forge::fake::state::StoredPull;
@@ -46,11 +46,11 @@ fn preview_keeps_one_comment_up_to_date() {
 /// Runs leeward with the variables of a CI job for pull request `number` of `project`.
 fn run_in_ci(repo: &HostedRepo, args: &[&str], project: &str, number: u64) -> Run {
     match repo.forge.kind {
-        Kind::GitLab => repo.leeward(
+        ForgeKind::GitLab => repo.leeward(
             args,
             &[("CI_MERGE_REQUEST_IID", &number.to_string()), ("CI_MERGE_REQUEST_PROJECT_PATH", project)],
         ),
-        Kind::GitHub | Kind::Gitea => {
+        ForgeKind::GitHub | ForgeKind::Gitea => {
             repo.leeward(args, &[("GITHUB_REF", &format!("refs/pull/{number}/merge")), ("GITHUB_REPOSITORY", project)])
         }
     }
@@ -72,11 +72,11 @@ fn ignores_the_pull_request_number_of_another_project() {
 
 #[test]
 fn the_timeout_flag_limits_the_wait_for_the_forge() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     repo.forge.server.clear_requests();
     for _ in 0..2 {
-        repo.forge.fail_next(&endpoints::current_user(Kind::GitHub), Response::Stall);
+        repo.forge.fail_next(&endpoints::current_user(ForgeKind::GitHub), Response::Stall);
     }
     let head = format!("--head={BRANCH}");
     let flags = [

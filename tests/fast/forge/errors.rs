@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use leeward::failure::kind_of;
-use leeward::forge::{Forge, Kind, Past};
+use leeward::forge::{Forge, ForgeKind, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::responses::{error_response, html_response, json_response, page_link, truncated_response};
@@ -12,14 +12,14 @@ use crate::forge::fixture::{BRANCH, ErrorText, connect, connect_with_timeout, ma
 use crate::support::http::{Response, Server, closed_port};
 
 /// Returns the error for a server that gives every request the same response.
-fn error_for_response(kind: Kind, response: Response) -> ErrorText {
+fn error_for_response(kind: ForgeKind, response: Response) -> ErrorText {
     let server = Server::always(response);
     expect_error(&connect(kind, &server), server.port)
 }
 
 /// Tries to open a pull request, and asserts that this fails with exit code 4.
 fn expect_error(client: &Forge, port: u16) -> ErrorText {
-    let error = client.keep(&sample_draft(), &marker(), Past::default()).unwrap_err();
+    let error = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap_err();
     assert_eq!(kind_of(&error).exit_code(), 4);
     ErrorText::new(&error, port)
 }
@@ -27,10 +27,10 @@ fn expect_error(client: &Forge, port: u16) -> ErrorText {
 #[test]
 fn the_hint_for_a_rejected_token_sets_a_new_one() {
     for (kind, message, hint) in [
-        (Kind::GitHub, "Bad credentials", "export GH_ENTERPRISE_TOKEN=\"$(gh auth token --hostname 127.0.0.1)\""),
-        (Kind::GitLab, "401 Unauthorized", "export GITLAB_TOKEN=TOKEN # scope `api`, role Developer"),
+        (ForgeKind::GitHub, "Bad credentials", "export GH_ENTERPRISE_TOKEN=\"$(gh auth token --hostname 127.0.0.1)\""),
+        (ForgeKind::GitLab, "401 Unauthorized", "export GITLAB_TOKEN=TOKEN # scope `api`, role Developer"),
         (
-            Kind::Gitea,
+            ForgeKind::Gitea,
             "invalid username, password or token",
             "export GITEA_TOKEN=TOKEN # scopes `write:repository`, `write:issue`, `read:user`, and its user write access",
         ),
@@ -59,15 +59,20 @@ fn the_hint_for_a_missing_permission_names_it() {
     let gitea_hint = "give the token of `GITEA_TOKEN` on `o/r`: scopes `write:repository`, `write:issue`, `read:user`, and its user write access";
 
     for (kind, status, message, hint) in [
-        (Kind::GitHub, 403, "Resource not accessible by integration", Some(github_hint)),
-        (Kind::GitHub, 404, "Not Found", Some(github_hint)),
-        (Kind::GitHub, 403, "GitHub Actions is not permitted to create or approve pull requests.", Some(actions_hint)),
-        (Kind::GitHub, 403, "Resource protected by organization SAML enforcement.", Some(saml_hint)),
-        (Kind::GitHub, 422, "Validation Failed", None),
-        (Kind::GitLab, 403, "403 Forbidden", Some(gitlab_hint)),
-        (Kind::GitLab, 400, "target_branch is missing", None),
-        (Kind::Gitea, 403, "token does not have at least one of required scope(s)", Some(gitea_hint)),
-        (Kind::Gitea, 409, "odd", None),
+        (ForgeKind::GitHub, 403, "Resource not accessible by integration", Some(github_hint)),
+        (ForgeKind::GitHub, 404, "Not Found", Some(github_hint)),
+        (
+            ForgeKind::GitHub,
+            403,
+            "GitHub Actions is not permitted to create or approve pull requests.",
+            Some(actions_hint),
+        ),
+        (ForgeKind::GitHub, 403, "Resource protected by organization SAML enforcement.", Some(saml_hint)),
+        (ForgeKind::GitHub, 422, "Validation Failed", None),
+        (ForgeKind::GitLab, 403, "403 Forbidden", Some(gitlab_hint)),
+        (ForgeKind::GitLab, 400, "target_branch is missing", None),
+        (ForgeKind::Gitea, 403, "token does not have at least one of required scope(s)", Some(gitea_hint)),
+        (ForgeKind::Gitea, 409, "odd", None),
     ] {
         let fake = FakeForge::new(kind);
         fake.fail_next(&endpoints::create_pull(kind), error_response(status, message));
@@ -92,13 +97,13 @@ fn each_kind_of_unexpected_response_has_its_own_message() {
         (Response::Endless, "an answer of `HOST:PORT` is larger than 64 MiB"),
         (html_response(500, "<title>Unicorn!</title>"), "`GET /api/v3/user` on `HOST:PORT` returned 500: Unicorn!"),
     ] {
-        assert_eq!(error_for_response(Kind::GitHub, response).message, expected);
+        assert_eq!(error_for_response(ForgeKind::GitHub, response).message, expected);
     }
     let server = Server::start(|request| {
         json_response(200, &if request.path.ends_with("user") { json!({"login": "bot"}) } else { json!({}) })
     });
     assert_eq!(
-        expect_error(&connect(Kind::GitHub, &server), server.port).message,
+        expect_error(&connect(ForgeKind::GitHub, &server), server.port).message,
         "`GET /api/v3/repos/o/r/pulls` on `HOST:PORT` returned no list"
     );
 }
@@ -110,7 +115,7 @@ fn pagination_stops_at_a_page_limit() {
         _ => json_response(200, &json!([])).with_header("link", &page_link(2, "next")),
     });
     assert_eq!(
-        expect_error(&connect(Kind::GitHub, &server), server.port).message,
+        expect_error(&connect(ForgeKind::GitHub, &server), server.port).message,
         "`GET /api/v3/repos/o/r/pulls` on `HOST:PORT` has more than 400 pages"
     );
 }
@@ -120,13 +125,13 @@ fn distinguishes_a_refused_connection_from_a_timeout() {
     let timeout = Duration::from_millis(300);
     let port = closed_port();
     let started = Instant::now();
-    let ErrorText { message, hint, .. } = expect_error(&connect_with_timeout(Kind::GitHub, port, timeout), port);
+    let ErrorText { message, hint, .. } = expect_error(&connect_with_timeout(ForgeKind::GitHub, port, timeout), port);
     assert_eq!(message, "`HOST:PORT` refuses the connection");
     assert_eq!(hint.as_deref(), Some("curl -sSI http://HOST:PORT/api/v3"));
 
     let server = Server::always(Response::Stall);
     let ErrorText { message, hint, .. } =
-        expect_error(&connect_with_timeout(Kind::GitHub, server.port, timeout), server.port);
+        expect_error(&connect_with_timeout(ForgeKind::GitHub, server.port, timeout), server.port);
     assert_eq!(message, "`HOST:PORT` did not answer completely within 0.3 s");
     assert_eq!(hint.as_deref(), Some("--timeout 120"));
     assert!(started.elapsed() < Duration::from_secs(5));
@@ -134,7 +139,7 @@ fn distinguishes_a_refused_connection_from_a_timeout() {
 
 #[test]
 fn retries_while_the_forge_restarts() {
-    let fake = FakeForge::new(Kind::Gitea);
+    let fake = FakeForge::new(ForgeKind::Gitea);
     for response in
         [Response::Disconnect, json_response(503, &json!({})), truncated_response(), json_response(502, &json!({}))]
     {

@@ -4,14 +4,14 @@ use std::thread;
 use std::time::Duration;
 
 use leeward::failure::Failure;
-use leeward::forge::{Draft, Environment, Forge, Kind, Marker, Project, Token};
+use leeward::forge::{Forge, ForgeEnvironment, ForgeKind, Marker, Project, PullRequestSpec, Token};
 use leeward::model::incident::Stage;
 use leeward::model::name::IncidentId;
 
 use crate::forge::fake::endpoints;
 use crate::support::http::Server;
 
-pub(crate) const ALL_KINDS: [Kind; 3] = [Kind::GitHub, Kind::GitLab, Kind::Gitea];
+pub(crate) const ALL_KINDS: [ForgeKind; 3] = [ForgeKind::GitHub, ForgeKind::GitLab, ForgeKind::Gitea];
 
 /// The forge token. It is distinctive so that tests can search for leaks.
 pub(crate) const CANARY: &str = "c4nary-t0ken-c4nary";
@@ -20,23 +20,23 @@ pub(crate) const CANARY: &str = "c4nary-t0ken-c4nary";
 pub(crate) const BRANCH: &str = "leeward/minio-a-1122/protect";
 
 /// Returns the environment variable from which leeward reads the token for a self-hosted forge.
-pub(crate) fn token_variable(kind: Kind) -> &'static str {
+pub(crate) fn token_variable(kind: ForgeKind) -> &'static str {
     match kind {
-        Kind::GitHub => "GH_ENTERPRISE_TOKEN",
-        Kind::GitLab => "GITLAB_TOKEN",
-        Kind::Gitea => "GITEA_TOKEN",
+        ForgeKind::GitHub => "GH_ENTERPRISE_TOKEN",
+        ForgeKind::GitLab => "GITLAB_TOKEN",
+        ForgeKind::Gitea => "GITEA_TOKEN",
     }
 }
 
 /// Creates the client under test.
-pub(crate) fn connect(kind: Kind, server: &Server) -> Forge {
+pub(crate) fn connect(kind: ForgeKind, server: &Server) -> Forge {
     connect_with_timeout(kind, server.port, Duration::from_secs(5))
 }
 
 /// Creates a client for a loopback port. `timeout` applies to each request.
-pub(crate) fn connect_with_timeout(kind: Kind, port: u16, timeout: Duration) -> Forge {
+pub(crate) fn connect_with_timeout(kind: ForgeKind, port: u16, timeout: Duration) -> Forge {
     let url = format!("http://u:{CANARY}@127.0.0.1:{port}/{}.git", endpoints::project_path(kind));
-    let environment = Environment::of(ALL_KINDS.map(|kind| (token_variable(kind), CANARY.to_owned())));
+    let environment = ForgeEnvironment::from_variables(ALL_KINDS.map(|kind| (token_variable(kind), CANARY.to_owned())));
 
     let project = Project::detect(&url, Some(kind), &environment).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
@@ -49,8 +49,8 @@ pub(crate) fn marker() -> Marker {
 }
 
 /// Returns the desired content of the sample pull request.
-pub(crate) fn sample_draft() -> Draft {
-    Draft {
+pub(crate) fn sample_draft() -> PullRequestSpec {
+    PullRequestSpec {
         title: "Fail over backups of pxc to minio-b".to_owned(),
         body: "## What happened\n\nminio-a is unreachable.".to_owned(),
         head: BRANCH.to_owned(),
@@ -58,7 +58,7 @@ pub(crate) fn sample_draft() -> Draft {
         labels: vec!["leeward/protect".to_owned()],
         reviewers: Vec::new(),
         is_draft: false,
-        is_moved: true,
+        moved_branch: true,
     }
 }
 
@@ -99,7 +99,7 @@ impl ErrorText {
         let mask = |text: &str| text.replace(&format!("127.0.0.1:{port}"), "HOST:PORT");
         Self {
             context: mask(&error.to_string()),
-            message: mask(&failure.fact),
+            message: mask(&failure.message),
             hint: failure.hint_text().as_deref().map(mask),
         }
     }

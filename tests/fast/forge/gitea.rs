@@ -1,6 +1,6 @@
 //! Tests the requests that the client sends to Gitea, which takes labels by id and marks drafts in the title.
 
-use leeward::forge::{Draft, Kind, Past};
+use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
@@ -9,12 +9,12 @@ use crate::forge::fixture::{marker, preview_parts, sample_draft};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
-    let fake = FakeForge::new(Kind::Gitea);
-    let draft = Draft { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
+    let fake = FakeForge::new(ForgeKind::Gitea);
+    let draft = PullRequestSpec { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
     let client = fake.client();
 
-    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
-    client.comment(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
+    client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
     let repo = "/api/v1/repos/o/r";
     assert_eq!(
         fake.server.request_lines(),
@@ -49,7 +49,7 @@ fn the_first_run_sends_these_requests_in_order() {
 
 #[test]
 fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
-    let fake = FakeForge::new(Kind::Gitea);
+    let fake = FakeForge::new(ForgeKind::Gitea);
     let names = ["other", "more", "leeward/protect", "leeward/protect"];
     fake.edit(|state| state.labels.extend((1..).zip(names.map(str::to_owned))));
     fake.open_or_update(&sample_draft()).unwrap();
@@ -60,7 +60,7 @@ fn uses_the_oldest_of_two_labels_with_the_same_name_on_a_later_page() {
 
 #[test]
 fn a_rerun_lists_only_open_pull_requests() {
-    let fake = FakeForge::new(Kind::Gitea);
+    let fake = FakeForge::new(ForgeKind::Gitea);
     fake.open_or_update(&sample_draft()).unwrap();
     fake.edit(|state| {
         let old = (1..50).map(|number| StoredPull { is_open: false, ..StoredPull::new(number, "ann", "x", "") });

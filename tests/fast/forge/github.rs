@@ -1,6 +1,6 @@
 //! Tests the requests that the client sends to GitHub Enterprise, and how it finds the pull request of a CI job.
 
-use leeward::forge::{Draft, Environment, Kind, Past, Project, Token};
+use leeward::forge::{ForgeEnvironment, ForgeKind, Project, PullRequestSpec, ReopenPolicy, Token};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
@@ -9,12 +9,13 @@ use crate::forge::fixture::{BRANCH, CANARY, marker, preview_parts, sample_draft}
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
-    let fake = FakeForge::new(Kind::GitHub);
-    let draft = Draft { reviewers: vec!["ann".to_owned(), "acme/dba".to_owned()], is_draft: true, ..sample_draft() };
+    let fake = FakeForge::new(ForgeKind::GitHub);
+    let draft =
+        PullRequestSpec { reviewers: vec!["ann".to_owned(), "acme/dba".to_owned()], is_draft: true, ..sample_draft() };
     let client = fake.client();
 
-    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
-    client.comment(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
+    client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
     let repo = "/api/v3/repos/o/r";
     assert_eq!(
         fake.server.request_lines(),
@@ -56,7 +57,7 @@ fn the_first_run_sends_these_requests_in_order() {
 
 #[test]
 fn a_rerun_sends_two_requests() {
-    let fake = FakeForge::new(Kind::GitHub);
+    let fake = FakeForge::new(ForgeKind::GitHub);
     fake.open_or_update(&sample_draft()).unwrap();
     fake.server.clear_requests();
     fake.open_or_update(&sample_draft()).unwrap();
@@ -65,10 +66,10 @@ fn a_rerun_sends_two_requests() {
 
 #[test]
 fn an_update_sends_only_the_changed_fields() {
-    let fake = FakeForge::new(Kind::GitHub);
+    let fake = FakeForge::new(ForgeKind::GitHub);
     fake.open_or_update(&sample_draft()).unwrap();
     fake.server.clear_requests();
-    fake.open_or_update(&Draft { body: "new".to_owned(), ..sample_draft() }).unwrap();
+    fake.open_or_update(&PullRequestSpec { body: "new".to_owned(), ..sample_draft() }).unwrap();
     let edit = fake.server.requests().pop().unwrap();
     assert_eq!(edit.line(), "PATCH /api/v3/repos/o/r/pulls/101");
     assert_eq!(edit.json().as_object().unwrap().keys().collect::<Vec<_>>(), ["body"]);
@@ -76,7 +77,7 @@ fn an_update_sends_only_the_changed_fields() {
 
 #[test]
 fn an_existing_label_is_not_created_again() {
-    let fake = FakeForge::new(Kind::GitHub);
+    let fake = FakeForge::new(ForgeKind::GitHub);
     fake.edit(|state| state.labels.push((3, "leeward/protect".to_owned())));
     fake.open_or_update(&sample_draft()).unwrap();
     assert!(!fake.server.request_lines().contains(&"POST /api/v3/repos/o/r/labels".to_owned()));
@@ -88,8 +89,8 @@ fn reads_the_pull_request_number_from_ci_variables() {
     let github = "https://github.com/o/r";
     let gitlab = "https://gitlab.com/o/r";
     let pull_number = |url: &str, variables: [(&str, &str); 2]| {
-        let project = Project::detect(url, None, &Environment::default()).unwrap();
-        Environment::of(variables.map(|(name, value)| (name, value.to_owned()))).pull_request(&project)
+        let project = Project::detect(url, None, &ForgeEnvironment::default()).unwrap();
+        ForgeEnvironment::from_variables(variables.map(|(name, value)| (name, value.to_owned()))).pull_request(&project)
     };
     let merge_ref = ("GITHUB_REF", "refs/pull/12/merge");
     assert_eq!(pull_number(github, [merge_ref, ("GITHUB_REPOSITORY", "O/r")]), Some(12));
@@ -108,21 +109,21 @@ fn reads_the_pull_request_number_from_ci_variables() {
 #[test]
 fn the_open_pull_request_of_a_branch_is_found_whoever_opened_it() {
     for fake in FakeForge::all() {
-        assert_eq!(fake.client().open_pull("feature/x").unwrap(), None);
+        assert_eq!(fake.client().find_open_pull("feature/x").unwrap(), None);
         fake.edit(|state| state.pulls.push(StoredPull::new(7, "ann", "feature/x", "mine")));
-        assert_eq!(fake.client().open_pull("feature/x").unwrap().unwrap().number, 7);
+        assert_eq!(fake.client().find_open_pull("feature/x").unwrap().unwrap().number, 7);
 
         fake.edit(|state| state.pulls[0].is_open = false);
-        assert_eq!(fake.client().open_pull("feature/x").unwrap(), None);
+        assert_eq!(fake.client().find_open_pull("feature/x").unwrap(), None);
         fake.assert_requests_were_valid();
     }
 }
 
 #[test]
 fn a_token_with_control_characters_is_refused_without_showing_it() {
-    let environment = Environment::of([("GH_TOKEN", format!("{CANARY}\u{1}x"))]);
-    let project = Project::detect("git@github.com:o/r", None, &Environment::default()).unwrap();
+    let environment = ForgeEnvironment::from_variables([("GH_TOKEN", format!("{CANARY}\u{1}x"))]);
+    let project = Project::detect("git@github.com:o/r", None, &ForgeEnvironment::default()).unwrap();
     let token = Token::choose(&project, &environment).unwrap();
     let failure = leeward::forge::Forge::connect(project, token, std::time::Duration::from_secs(5)).unwrap_err();
-    assert_eq!(failure.fact, "`GH_TOKEN` has characters that no token has");
+    assert_eq!(failure.message, "`GH_TOKEN` has characters that no token has");
 }

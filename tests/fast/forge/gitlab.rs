@@ -1,6 +1,6 @@
 //! Tests the requests that the client sends to GitLab, which takes reviewers by id and marks drafts in the title.
 
-use leeward::forge::{Draft, Kind, Past};
+use leeward::forge::{ForgeKind, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
@@ -8,12 +8,12 @@ use crate::forge::fixture::{BRANCH, marker, preview_parts, sample_draft};
 
 #[test]
 fn the_first_run_sends_these_requests_in_order() {
-    let fake = FakeForge::new(Kind::GitLab);
-    let draft = Draft { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
+    let fake = FakeForge::new(ForgeKind::GitLab);
+    let draft = PullRequestSpec { reviewers: vec!["ann".to_owned()], is_draft: true, ..sample_draft() };
     let client = fake.client();
 
-    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
-    client.comment(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
+    client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
     let merge_requests = "/api/v4/projects/g%2Fs%2Fr/merge_requests";
     assert_eq!(
         fake.server.request_lines(),
@@ -44,28 +44,28 @@ fn the_first_run_sends_these_requests_in_order() {
 /// GitLab executes a line such as `/merge` unless it is escaped or inside a code block.
 #[test]
 fn quick_actions_are_escaped() {
-    let fake = FakeForge::new(Kind::GitLab);
+    let fake = FakeForge::new(ForgeKind::GitLab);
     let text = "said:\n/merge\n\n```\n/srv/data\n```";
     let client = fake.client();
-    let draft = Draft { body: text.to_owned(), ..sample_draft() };
+    let draft = PullRequestSpec { body: text.to_owned(), ..sample_draft() };
 
-    let result = client.keep(&draft, &marker(), Past::default()).unwrap();
-    client.comment(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
+    let result = client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
+    client.sync_comments(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
     assert!(fake.only_pull().body.contains("\n\\/merge\n\n```\n/srv/data\n```"));
     assert!(fake.state().comments[0].body.ends_with("\n\\/merge\n\n```\n/srv/data\n```"));
 
     fake.server.clear_requests();
-    client.keep(&draft, &marker(), Past::default()).unwrap();
-    client.comment(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
+    client.open_or_update(&draft, &marker(), ReopenPolicy::default()).unwrap();
+    client.sync_comments(result.pull.number, "preview", &preview_parts(&[text])).unwrap();
     fake.assert_no_writes();
 }
 
 #[test]
 fn manually_added_reviewers_are_kept() {
-    let fake = FakeForge::new(Kind::GitLab);
+    let fake = FakeForge::new(ForgeKind::GitLab);
     fake.open_or_update(&sample_draft()).unwrap();
     fake.edit(|state| state.pulls[0].reviewers.push("carla".to_owned()));
-    let with_reviewers = Draft { reviewers: vec!["ann".to_owned()], ..sample_draft() };
+    let with_reviewers = PullRequestSpec { reviewers: vec!["ann".to_owned()], ..sample_draft() };
     fake.open_or_update(&with_reviewers).unwrap();
     assert_eq!(fake.only_pull().reviewers, ["1005", "1003"], "the fake's ids of carla and ann");
 }

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 
 use crate::forge::fake::{FakeForge, endpoints};
 use crate::forge::fixture::{ALL_KINDS, CANARY, token_variable};
@@ -33,12 +33,12 @@ pub(crate) struct HostedRepo {
 }
 
 impl HostedRepo {
-    pub(crate) fn new(kind: Kind) -> Self {
+    pub(crate) fn new(kind: ForgeKind) -> Self {
         let project = endpoints::project_path(kind);
         let mut local = TestRepo::gitops();
         let origin = local.clone_to(&format!("remote/{project}.git"), &["--bare"]);
 
-        let root = local.top().join("remote");
+        let root = local.temp_dir().join("remote");
         let pending_rejection = Arc::new(Mutex::new(None::<String>));
         let rejection = Arc::clone(&pending_rejection);
         let forge = FakeForge::with_git_handler(kind, move |request| {
@@ -72,9 +72,9 @@ impl HostedRepo {
     /// Runs leeward with the matching `--forge`, and asserts that it does not print the token.
     pub(crate) fn leeward(&self, args: &[&str], env: &[(&str, &str)]) -> Run {
         let forge_flag = match self.forge.kind {
-            Kind::GitHub => "--forge=github",
-            Kind::GitLab => "--forge=gitlab",
-            Kind::Gitea => "--forge=gitea",
+            ForgeKind::GitHub => "--forge=github",
+            ForgeKind::GitLab => "--forge=gitlab",
+            ForgeKind::Gitea => "--forge=gitea",
         };
         run_without_leak(self.local.leeward_command(args).arg(forge_flag).envs(env.iter().copied()))
     }
@@ -95,8 +95,8 @@ impl HostedRepo {
     /// Searches the clone, the remote and the home directory, including compressed Git objects.
     #[track_caller]
     pub(crate) fn assert_no_file_contains_token(&self) {
-        assert_no_file_contains(self.local.top(), &[CANARY]);
-        assert_no_file_contains(self.local.top(), &basic_credentials());
+        assert_no_file_contains(self.local.temp_dir(), &[CANARY]);
+        assert_no_file_contains(self.local.temp_dir(), &basic_credentials());
 
         for repo in [&self.local, &self.origin] {
             let objects = repo.git(&["cat-file", "--batch", "--batch-all-objects"]);

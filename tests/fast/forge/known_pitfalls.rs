@@ -1,7 +1,7 @@
 //! Checks that the leeward binary avoids bugs that were reported in other tools that open pull requests.
 //! Each test names the tool and, where known, the number in its issue tracker.
 
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 
 use crate::forge::fake::endpoints;
 use crate::forge::fake::responses::{error_response, html_response};
@@ -34,7 +34,7 @@ fn merge_proposal(repo: &HostedRepo) {
 /// Flux's image-automation-controller (329) replaced a whole history with one commit, and force-pushes by default.
 #[test]
 fn an_update_keeps_all_commits_and_moves_no_other_branch() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     let first = repo.local.rev_parse("main");
     repo.propose(&[]).success();
     let proposal = repo.origin.rev_parse(BRANCH);
@@ -61,7 +61,7 @@ fn an_update_keeps_all_commits_and_moves_no_other_branch() {
 /// flux2 (3384) committed the same change repeatedly. See also image-automation-controller 205 and 450.
 #[test]
 fn the_same_change_is_committed_only_once() {
-    let repo = HostedRepo::new(Kind::GitLab);
+    let repo = HostedRepo::new(ForgeKind::GitLab);
     repo.propose(&[]).success();
     for day in ["2026-11-22T11:00:00Z", "2026-11-23T10:00:00Z", "2026-12-24T10:00:00Z"] {
         let args = [&PROPOSE_PR[..], &["--format=json"]].concat();
@@ -74,7 +74,7 @@ fn the_same_change_is_committed_only_once() {
 /// gitopscli opens a pull request from a new, randomly named branch on every run.
 #[test]
 fn a_fresh_clone_reuses_the_branch_and_the_pull_request() {
-    let repo = HostedRepo::new(Kind::Gitea);
+    let repo = HostedRepo::new(ForgeKind::Gitea);
     repo.propose(&[]).success();
     repo.local.git(&["branch", "-q", "-D", BRANCH]);
     repo.local.git(&["update-ref", "-d", &format!("refs/remotes/origin/{BRANCH}")]);
@@ -149,7 +149,7 @@ fn a_request_whose_response_was_lost_is_not_repeated() {
 /// branch instead of the local one.
 #[test]
 fn a_commit_removed_from_the_remote_does_not_come_back() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     let proposal = repo.origin.rev_parse(BRANCH);
     let dropped = commit_and_push(&repo.local, BRANCH, "secret-plan.md", "by a person\n");
@@ -170,7 +170,7 @@ fn a_commit_removed_from_the_remote_does_not_come_back() {
 /// Kargo (5286) did not recognize GitLab's message for a concurrent push, and so did not retry.
 #[test]
 fn a_push_that_loses_a_race_on_gitlab_is_retried() {
-    let repo = HostedRepo::new(Kind::GitLab);
+    let repo = HostedRepo::new(ForgeKind::GitLab);
     repo.reject_next_push("incorrect old value provided");
 
     let run = repo.propose(&["--format=json"]);
@@ -182,7 +182,7 @@ fn a_push_that_loses_a_race_on_gitlab_is_retried() {
 /// Kargo (6021) sent label names to Gitea, which expects ids.
 #[test]
 fn labels_are_set_on_gitea() {
-    let repo = HostedRepo::new(Kind::Gitea);
+    let repo = HostedRepo::new(ForgeKind::Gitea);
     repo.propose(&["--label", "a b/c"]).success();
     let mut labels = repo.forge.only_pull().labels;
     labels.sort();
@@ -225,7 +225,7 @@ fn no_pull_request_is_opened_if_listing_them_fails() {
 /// kubechecks (299, 421, 504) truncated comments, even inside a code block.
 #[test]
 fn a_long_preview_is_split_into_well_formed_comments() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     repo.propose(&[]).success();
     repo.local.git(&["switch", "-q", "--detach", BRANCH]);
     repo.local.replace("clusters/prod-a/pxc/kustomization.yaml", "resources:\n", "resources:\n  - many.yaml\n");

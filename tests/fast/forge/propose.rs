@@ -1,6 +1,6 @@
 //! Runs `leeward propose --pr` against each fake forge and checks the pull request, the output and the exit code.
 
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 use serde_json::{Value, json};
 
 use crate::forge::fake::endpoints;
@@ -143,7 +143,7 @@ fn refuses_a_base_other_than_the_target_of_the_open_pull_request() {
 
 #[test]
 fn refuses_a_base_that_lacks_the_commit_that_the_branch_starts_from() {
-    let repo = HostedRepo::new(Kind::GitHub);
+    let repo = HostedRepo::new(ForgeKind::GitHub);
     push_release_branch(&repo, "RELEASE.md");
     repo.local.write("MAIN.md", "of main alone\n");
     repo.local.commit("main");
@@ -170,9 +170,9 @@ fn opens_a_draft_on_each_forge() {
         let state = reported_pull(&run)["state"].clone();
         let is_draft = created.is_draft;
         let prefix = match repo.forge.kind {
-            Kind::GitHub => "",
-            Kind::GitLab => "Draft: ",
-            Kind::Gitea => "WIP: ",
+            ForgeKind::GitHub => "",
+            ForgeKind::GitLab => "Draft: ",
+            ForgeKind::Gitea => "WIP: ",
         };
         assert!(created.title.starts_with(&format!("{prefix}backup: ")), "{}", created.title);
         assert_eq!((state, is_draft), (json!("draft"), prefix.is_empty()), "{run:?}");
@@ -241,14 +241,14 @@ fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
         let body = json!({"message": "You have exceeded a secondary rate limit. Please wait a few minutes."});
         json_response(403, &body).with_header("retry-after", seconds)
     };
-    let repo = HostedRepo::new(Kind::GitHub);
-    repo.forge.fail_next(&endpoints::create_pull(Kind::GitHub), rate_limit("1"));
+    let repo = HostedRepo::new(ForgeKind::GitHub);
+    repo.forge.fail_next(&endpoints::create_pull(ForgeKind::GitHub), rate_limit("1"));
 
     let run = repo.propose(&[]);
     assert_eq!(run.code, 0, "{run:?}");
     repo.forge.assert_one_pull();
 
-    repo.forge.fail_next(&endpoints::list_pulls(Kind::GitHub), rate_limit("3600"));
+    repo.forge.fail_next(&endpoints::list_pulls(ForgeKind::GitHub), rate_limit("3600"));
     let run = repo.propose(&[]);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(run.stderr.contains("secondary rate limit"), "{run:?}");
@@ -256,7 +256,7 @@ fn waits_for_a_short_rate_limit_and_reports_a_long_one() {
 
 #[test]
 fn pushes_the_branch_even_if_the_forge_type_is_unknown() {
-    let repo = HostedRepo::new(Kind::Gitea);
+    let repo = HostedRepo::new(ForgeKind::Gitea);
     let run = run_without_leak(&mut repo.local.leeward_command(&PROPOSE_PR));
     let expected = format!(
         "note: `{BRANCH}` is on `origin`; open the pull request there by hand\n\

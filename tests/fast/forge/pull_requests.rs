@@ -1,6 +1,6 @@
 //! Tests how the client maintains one pull request for each stage of an incident, on all three forges.
 
-use leeward::forge::{Did, Draft, Past, State};
+use leeward::forge::{PullRequestAction, PullRequestSpec, PullRequestState, ReopenPolicy};
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::state::StoredPull;
@@ -10,7 +10,7 @@ use crate::forge::fixture::{BRANCH, marker, sample_draft};
 fn opens_a_pull_request_and_a_rerun_writes_nothing() {
     for fake in FakeForge::all() {
         let first = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((first.did, first.remarks), (Did::Created, vec![]));
+        assert_eq!((first.action, first.warnings), (PullRequestAction::Created, vec![]));
 
         let stored = fake.only_pull();
         assert_eq!(
@@ -27,8 +27,8 @@ fn opens_a_pull_request_and_a_rerun_writes_nothing() {
         fake.server.clear_requests();
         for _ in 0..3 {
             let rerun = fake.open_or_update(&sample_draft()).unwrap();
-            assert_eq!(rerun.did, Did::Nothing);
-            assert_eq!(rerun.pull.state, State::Open);
+            assert_eq!(rerun.action, PullRequestAction::Nothing);
+            assert_eq!(rerun.pull.state, PullRequestState::Open);
             assert!(rerun.pull.is_ours);
             assert_eq!(rerun.pull.url, first.pull.url);
         }
@@ -39,20 +39,23 @@ fn opens_a_pull_request_and_a_rerun_writes_nothing() {
 #[test]
 fn a_draft_stays_a_draft_when_its_title_changes() {
     for fake in FakeForge::all() {
-        let draft = Draft { is_draft: true, ..sample_draft() };
+        let draft = PullRequestSpec { is_draft: true, ..sample_draft() };
         fake.open_or_update(&draft).unwrap();
 
         let rerun = fake.open_or_update(&draft).unwrap();
-        assert_eq!((rerun.did, rerun.pull.state, rerun.pull.title), (Did::Nothing, State::Draft, sample_draft().title));
+        assert_eq!(
+            (rerun.action, rerun.pull.state, rerun.pull.title),
+            (PullRequestAction::Nothing, PullRequestState::Draft, sample_draft().title)
+        );
 
-        let renamed = Draft { title: "Another title".to_owned(), ..draft };
+        let renamed = PullRequestSpec { title: "Another title".to_owned(), ..draft };
         let rerun = fake.open_or_update(&renamed).unwrap();
-        assert_eq!(rerun.did, Did::Updated);
+        assert_eq!(rerun.action, PullRequestAction::Updated);
 
         let rerun = fake.open_or_update(&renamed).unwrap();
         assert_eq!(
-            (rerun.did, rerun.pull.state, rerun.pull.title.as_str()),
-            (Did::Nothing, State::Draft, "Another title")
+            (rerun.action, rerun.pull.state, rerun.pull.title.as_str()),
+            (PullRequestAction::Nothing, PullRequestState::Draft, "Another title")
         );
     }
 }
@@ -68,10 +71,10 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
             pull.body = format!("Please read!\r\n\r\n{}\r\n\r\nI did.", pull.body.replace('\n', "\r\n"));
         });
         fake.server.clear_requests();
-        let updated = Draft { body: "## New\n\nwords".to_owned(), ..sample_draft() };
+        let updated = PullRequestSpec { body: "## New\n\nwords".to_owned(), ..sample_draft() };
 
         let result = fake.open_or_update(&updated).unwrap();
-        assert_eq!(result.did, Did::Updated);
+        assert_eq!(result.action, PullRequestAction::Updated);
         assert_eq!(fake.take_writes().len(), 1);
 
         let stored = fake.only_pull();
@@ -81,7 +84,7 @@ fn an_update_keeps_text_labels_and_reviewers_that_people_added() {
         assert!(stored.body.ends_with(" -->\r\n\r\nI did."), "{}", stored.body);
         assert_eq!(stored.labels, ["leeward/protect", "urgent"]);
         assert_eq!(stored.reviewers, ["ann"]);
-        assert_eq!(fake.open_or_update(&updated).unwrap().did, Did::Nothing);
+        assert_eq!(fake.open_or_update(&updated).unwrap().action, PullRequestAction::Nothing);
         fake.assert_no_writes();
     }
 }
@@ -94,12 +97,12 @@ fn a_closed_pull_request_is_reopened_only_on_request() {
         fake.server.clear_requests();
 
         let unchanged = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((unchanged.did, unchanged.pull.state), (Did::Nothing, State::Closed));
+        assert_eq!((unchanged.action, unchanged.pull.state), (PullRequestAction::Nothing, PullRequestState::Closed));
         fake.assert_no_writes();
 
-        let options = Past { reopen: true, ..Past::default() };
-        let opened = fake.client().keep(&sample_draft(), &marker(), options).unwrap();
-        assert_eq!((opened.did, opened.pull.state), (Did::Reopened, State::Open));
+        let options = ReopenPolicy { reopen: true, ..ReopenPolicy::default() };
+        let opened = fake.client().open_or_update(&sample_draft(), &marker(), options).unwrap();
+        assert_eq!((opened.action, opened.pull.state), (PullRequestAction::Reopened, PullRequestState::Open));
         assert_eq!(fake.take_writes().len(), 1);
         assert!(fake.only_pull().is_open);
     }
@@ -114,19 +117,19 @@ fn a_merged_pull_request_is_reported_with_its_commit_and_replaced_on_request() {
 
         let result = fake.open_or_update(&sample_draft()).unwrap();
         assert_eq!(
-            (result.did, result.pull.state),
-            (Did::Nothing, State::Merged { commit: Some("c0ffee".to_owned()) })
+            (result.action, result.pull.state),
+            (PullRequestAction::Nothing, PullRequestState::Merged { commit: Some("c0ffee".to_owned()) })
         );
         fake.assert_no_writes();
 
         // The caller asks for a new pull request if the merge was reverted.
-        let options = Past { open_another: true, ..Past::default() };
-        let other = fake.client().keep(&sample_draft(), &marker(), options).unwrap();
-        assert_eq!((other.did, other.pull.state), (Did::Created, State::Open));
+        let options = ReopenPolicy { open_another: true, ..ReopenPolicy::default() };
+        let other = fake.client().open_or_update(&sample_draft(), &marker(), options).unwrap();
+        assert_eq!((other.action, other.pull.state), (PullRequestAction::Created, PullRequestState::Open));
         assert_eq!(fake.state().pulls.len(), 2);
 
         // Later runs use the open pull request.
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().did, Did::Nothing);
+        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Nothing);
     }
 }
 
@@ -149,11 +152,11 @@ fn prefers_the_open_pull_request_and_then_the_newest_across_pages() {
             });
         });
         let found = fake.client().find(BRANCH, "main", &marker()).unwrap().unwrap();
-        assert_eq!((found.number, found.state), (number, State::Open));
+        assert_eq!((found.number, found.state), (number, PullRequestState::Open));
 
         fake.edit(|state| state.pull_mut(&number.to_string()).is_open = false);
         let found = fake.client().find(BRANCH, "main", &marker()).unwrap().unwrap();
-        assert_eq!((found.number, found.state), (number, State::Closed));
+        assert_eq!((found.number, found.state), (number, PullRequestState::Closed));
     }
 }
 
@@ -165,10 +168,13 @@ fn never_edits_a_pull_request_with_another_author_or_without_the_marker() {
         for (author, body) in [("ann", marked.as_str()), ("ann", "mine"), ("bot", "a person took the mark away")] {
             fake.edit(|state| state.pulls = vec![StoredPull::new(7, author, BRANCH, body)]);
             fake.server.clear_requests();
-            let updated = Draft { body: "new".to_owned(), ..sample_draft() };
+            let updated = PullRequestSpec { body: "new".to_owned(), ..sample_draft() };
 
             let result = fake.open_or_update(&updated).unwrap();
-            assert_eq!((result.did, result.pull.number, result.pull.is_ours), (Did::Nothing, 7, false));
+            assert_eq!(
+                (result.action, result.pull.number, result.pull.is_ours),
+                (PullRequestAction::Nothing, 7, false)
+            );
             fake.assert_no_writes();
         }
     }
@@ -184,7 +190,7 @@ fn finds_its_pull_request_with_a_token_that_cannot_read_its_user() {
         fake.edit(|state| state.pulls[0].author = "github-actions[bot]".to_owned());
         fake.server.clear_requests();
         let rerun = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!(rerun.did, Did::Nothing);
+        assert_eq!(rerun.action, PullRequestAction::Nothing);
         assert!(rerun.pull.is_ours);
         fake.assert_no_writes();
     }
@@ -193,33 +199,33 @@ fn finds_its_pull_request_with_a_token_that_cannot_read_its_user() {
 #[test]
 fn reviews_are_requested_once_and_an_unknown_reviewer_is_not_an_error() {
     for fake in FakeForge::all() {
-        let with_reviewers = Draft { reviewers: vec!["ann".to_owned(), "bot".to_owned()], ..sample_draft() };
+        let with_reviewers = PullRequestSpec { reviewers: vec!["ann".to_owned(), "bot".to_owned()], ..sample_draft() };
         let result = fake.open_or_update(&with_reviewers).unwrap();
-        assert_eq!((result.did, result.remarks), (Did::Created, vec![]));
+        assert_eq!((result.action, result.warnings), (PullRequestAction::Created, vec![]));
         assert_eq!(fake.only_pull().reviewers.len(), 1);
 
         fake.edit(|state| state.pulls[0].reviewers.clear());
         fake.server.clear_requests();
-        assert_eq!(fake.open_or_update(&with_reviewers).unwrap().did, Did::Nothing);
+        assert_eq!(fake.open_or_update(&with_reviewers).unwrap().action, PullRequestAction::Nothing);
         fake.assert_no_writes();
 
-        let with_reviewers = Draft { reviewers: vec!["nobody".to_owned()], ..sample_draft() };
+        let with_reviewers = PullRequestSpec { reviewers: vec!["nobody".to_owned()], ..sample_draft() };
         let result = fake.open_or_update(&with_reviewers).unwrap();
-        assert_eq!((result.did, result.remarks.len()), (Did::Updated, 1));
+        assert_eq!((result.action, result.warnings.len()), (PullRequestAction::Updated, 1));
     }
 }
 
 #[test]
 fn an_oversized_body_is_refused_and_a_long_title_is_shortened() {
     for fake in FakeForge::all() {
-        let long = Draft { body: "x".repeat(1_000_000), ..sample_draft() };
+        let long = PullRequestSpec { body: "x".repeat(1_000_000), ..sample_draft() };
         let error = fake.open_or_update(&long).unwrap_err();
         assert_eq!(leeward::failure::kind_of(&error).exit_code(), 3);
 
-        let fits = Draft { body: "x".repeat(fake.client().body_room()), ..sample_draft() };
+        let fits = PullRequestSpec { body: "x".repeat(fake.client().max_body_bytes()), ..sample_draft() };
         fake.server.clear_requests();
         fake.open_or_update(&fits).unwrap();
-        let long_title = Draft { title: "t\n".repeat(999), ..sample_draft() };
+        let long_title = PullRequestSpec { title: "t\n".repeat(999), ..sample_draft() };
         fake.open_or_update(&long_title).unwrap();
         assert_eq!(fake.only_pull().title.chars().count(), 240);
     }

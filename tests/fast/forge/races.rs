@@ -3,7 +3,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use leeward::forge::{Did, Draft, Kind, Past};
+use leeward::forge::{ForgeKind, PullRequestAction, PullRequestSpec, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::responses::{error_response, html_response, json_response, truncated_response};
@@ -27,11 +27,11 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
         let created: usize = thread::scope(|scope| {
             let run = || {
                 let client = fake.client();
-                let result = client.keep(&sample_draft(), &marker(), Past::default()).unwrap();
-                assert_eq!(result.remarks, []);
+                let result = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap();
+                assert_eq!(result.warnings, []);
 
-                client.comment(result.pull.number, "preview", &preview_parts(&["one", "two"])).unwrap();
-                usize::from(result.did == Did::Created)
+                client.sync_comments(result.pull.number, "preview", &preview_parts(&["one", "two"])).unwrap();
+                usize::from(result.action == PullRequestAction::Created)
             };
             let runs: Vec<_> = (0..20).map(|_| scope.spawn(run)).collect();
             runs.into_iter().map(|run| run.join().unwrap()).sum()
@@ -50,47 +50,47 @@ fn twenty_concurrent_runs_create_one_pull_request_and_one_set_of_comments() {
 
 #[test]
 fn a_run_that_did_not_push_waits_for_another_to_open_the_pull_request() {
-    let follower_draft = Draft { is_moved: false, ..sample_draft() };
+    let follower_draft = PullRequestSpec { moved_branch: false, ..sample_draft() };
     for fake in FakeForge::all() {
         thread::scope(|scope| {
             let follower = scope.spawn(|| fake.open_or_update(&follower_draft).unwrap());
             wait_for_first_request(&fake);
-            assert_eq!(fake.open_or_update(&sample_draft()).unwrap().did, Did::Created);
-            assert_ne!(follower.join().unwrap().did, Did::Created);
+            assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Created);
+            assert_ne!(follower.join().unwrap().action, PullRequestAction::Created);
         });
         fake.assert_one_pull();
     }
 
     // If no other run opens the pull request, the waiting run does.
-    let fake = FakeForge::new(Kind::Gitea);
-    assert_eq!(fake.open_or_update(&follower_draft).unwrap().did, Did::Created);
+    let fake = FakeForge::new(ForgeKind::Gitea);
+    assert_eq!(fake.open_or_update(&follower_draft).unwrap().action, PullRequestAction::Created);
 }
 
 #[test]
 fn a_run_that_finds_the_pull_request_before_its_labels_writes_nothing() {
-    let follower_draft = Draft { is_moved: false, ..sample_draft() };
+    let follower_draft = PullRequestSpec { moved_branch: false, ..sample_draft() };
 
     // On GitHub, labels need a separate request after the pull request is created.
-    let fake = FakeForge::new(Kind::GitHub);
-    let unlabelled = Draft { labels: Vec::new(), ..sample_draft() };
-    assert_eq!(fake.open_or_update(&unlabelled).unwrap().did, Did::Created);
+    let fake = FakeForge::new(ForgeKind::GitHub);
+    let unlabelled = PullRequestSpec { labels: Vec::new(), ..sample_draft() };
+    assert_eq!(fake.open_or_update(&unlabelled).unwrap().action, PullRequestAction::Created);
 
     fake.server.clear_requests();
     fake.edit(|state| {
         state.delayed_labels = Some(DelayedLabels { after_listings: 1, names: follower_draft.labels.clone() });
     });
-    assert_eq!(fake.open_or_update(&follower_draft).unwrap().did, Did::Nothing);
+    assert_eq!(fake.open_or_update(&follower_draft).unwrap().action, PullRequestAction::Nothing);
     fake.assert_no_writes();
 
     // The run adds the labels if they never appear, because a person removed them or the first run crashed.
     fake.edit(|state| state.pulls[0].labels.clear());
-    assert_eq!(fake.open_or_update(&follower_draft).unwrap().did, Did::Updated);
+    assert_eq!(fake.open_or_update(&follower_draft).unwrap().action, PullRequestAction::Updated);
     assert_eq!(fake.only_pull().labels, follower_draft.labels);
 }
 
 #[test]
 fn gitlab_and_gitea_get_the_labels_with_the_new_pull_request() {
-    for kind in [Kind::GitLab, Kind::Gitea] {
+    for kind in [ForgeKind::GitLab, ForgeKind::Gitea] {
         let fake = FakeForge::new(kind);
         fake.open_or_update(&sample_draft()).unwrap();
         let last = fake.take_writes().pop();
@@ -102,7 +102,7 @@ fn gitlab_and_gitea_get_the_labels_with_the_new_pull_request() {
 #[test]
 fn forbidden_labels_are_neither_an_error_nor_an_update() {
     for (kind, line) in
-        [(Kind::GitHub, "POST /api/v3/repos/o/r/labels"), (Kind::Gitea, "POST /api/v1/repos/o/r/labels")]
+        [(ForgeKind::GitHub, "POST /api/v3/repos/o/r/labels"), (ForgeKind::Gitea, "POST /api/v1/repos/o/r/labels")]
     {
         let fake = FakeForge::new(kind);
 
@@ -114,11 +114,11 @@ fn forbidden_labels_are_neither_an_error_nor_an_update() {
 
         deny_twice();
         let first = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((first.did, first.remarks.len()), (Did::Created, 1), "{first:?}");
+        assert_eq!((first.action, first.warnings.len()), (PullRequestAction::Created, 1), "{first:?}");
 
         deny_twice();
         let rerun = fake.open_or_update(&sample_draft()).unwrap();
-        assert_eq!((rerun.did, rerun.remarks.len()), (Did::Nothing, 1), "{rerun:?}");
+        assert_eq!((rerun.action, rerun.warnings.len()), (PullRequestAction::Nothing, 1), "{rerun:?}");
     }
 }
 
@@ -128,7 +128,7 @@ fn a_401_after_successful_requests_is_retried() {
         for _ in 0..2 {
             fake.fail_next(&endpoints::create_pull(fake.kind), error_response(401, "database is closed"));
         }
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().did, Did::Created);
+        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Created);
         fake.assert_one_pull();
     });
 }
@@ -144,14 +144,14 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
             fake.replace_next_response(&endpoints::create_pull(fake.kind), response.clone());
 
             let result = fake.open_or_update(&sample_draft()).unwrap();
-            assert_eq!(result.did, Did::Created, "{response:?}");
+            assert_eq!(result.action, PullRequestAction::Created, "{response:?}");
             fake.assert_one_pull();
 
             // The request itself is lost, so the client sends it again.
             fake.fail_next(&endpoints::create_pull(fake.kind), response.clone());
             fake.edit(|state| state.pulls.clear());
             let result = fake.open_or_update(&sample_draft()).unwrap();
-            assert_eq!(result.did, Did::Created, "{response:?}");
+            assert_eq!(result.action, PullRequestAction::Created, "{response:?}");
             fake.assert_one_pull();
         }
 
@@ -171,7 +171,7 @@ fn after_an_unclear_response_the_client_checks_whether_the_pull_request_exists()
 fn a_comment_whose_response_is_lost_is_not_written_twice() {
     for fake in FakeForge::all() {
         fake.replace_next_response(&endpoints::create_comment(fake.kind, 5), json_response(502, &json!({})));
-        fake.client().comment(5, "preview", &preview_parts(&["one"])).unwrap();
+        fake.client().sync_comments(5, "preview", &preview_parts(&["one"])).unwrap();
         assert_eq!(fake.state().comments.len(), 1);
     }
 }
@@ -181,7 +181,7 @@ fn a_conflict_is_reported_and_the_next_run_finds_the_other_pull_request() {
     for fake in FakeForge::all() {
         // A person opens a pull request just after leeward has listed them.
         let conflict = match fake.kind {
-            Kind::GitHub => json_response(
+            ForgeKind::GitHub => json_response(
                 422,
                 &json!({"message": "Validation Failed", "errors": [{"message": "A pull request already exists for o:x."}]}),
             ),
@@ -208,8 +208,8 @@ fn closes_its_new_pull_request_if_an_older_duplicate_appears() {
         fake.merge_latest_pull("c0ffee");
         fake.edit(|state| state.hidden_pull = Some(StoredPull { number: 50, ..older }));
 
-        let options = Past { open_another: true, ..Past::default() };
-        let result = fake.client().keep(&sample_draft(), &marker(), options).unwrap();
+        let options = ReopenPolicy { open_another: true, ..ReopenPolicy::default() };
+        let result = fake.client().open_or_update(&sample_draft(), &marker(), options).unwrap();
         assert_eq!(result.pull.number, 50);
 
         let open: Vec<u64> = fake.state().pulls.iter().filter(|pull| pull.is_open).map(|pull| pull.number).collect();

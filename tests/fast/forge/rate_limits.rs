@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::forge::{Did, Kind, Past};
+use leeward::forge::{ForgeKind, PullRequestAction, ReopenPolicy};
 
 use crate::forge::fake::FakeForge;
 use crate::forge::fake::responses::error_response;
@@ -32,11 +32,11 @@ fn a_rate_limited_post_is_retried_after_the_wait() {
     let too_many_requests = error_response(429, "too many").with_header("retry-after", "1");
 
     in_parallel([secondary_limit("1"), too_many_requests, primary_limit(0)], |response| {
-        let fake = FakeForge::new(Kind::GitHub);
+        let fake = FakeForge::new(ForgeKind::GitHub);
         fake.fail_next(CREATE_PULL, response);
 
         let started = Instant::now();
-        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().did, Did::Created);
+        assert_eq!(fake.open_or_update(&sample_draft()).unwrap().action, PullRequestAction::Created);
         assert!(started.elapsed() >= Duration::from_secs(1), "{:?}", started.elapsed());
         fake.assert_one_pull();
     });
@@ -51,7 +51,7 @@ fn a_wait_beyond_the_timeout_fails_at_once() {
         (secondary_limit("99999999999999999999"), SECONDARY_LIMIT, 60),
         (primary_limit(3600), PRIMARY_LIMIT, 3601),
     ] {
-        let fake = FakeForge::new(Kind::GitHub);
+        let fake = FakeForge::new(ForgeKind::GitHub);
         fake.fail_next(CREATE_PULL, response);
         let started = Instant::now();
 
@@ -68,8 +68,8 @@ fn a_wait_beyond_the_timeout_fails_at_once() {
 fn retries_of_a_permanent_limit_stop_at_the_timeout() {
     let server = Server::always(error_response(429, "slow down"));
     let started = Instant::now();
-    let error = connect_with_timeout(Kind::GitLab, server.port, Duration::from_millis(400))
-        .keep(&sample_draft(), &marker(), Past::default())
+    let error = connect_with_timeout(ForgeKind::GitLab, server.port, Duration::from_millis(400))
+        .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
         .unwrap_err();
     assert!(started.elapsed() < Duration::from_secs(3));
     let ErrorText { message, hint, .. } = ErrorText::new(&error, server.port);

@@ -6,7 +6,7 @@
 use std::fs;
 use std::path::Path;
 
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 use tempfile::TempDir;
 
 use crate::forge::fixture::CANARY;
@@ -14,14 +14,14 @@ use crate::forge::hosted_repo::{HostedRepo, PROPOSE_PR, contains_token, run_with
 use crate::support::http::closed_port;
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::repo::{LEEWARD, search_path_with_leeward};
-use crate::support::script::script;
+use crate::support::script::write_script;
 
 /// Writes stand-ins for the programs that leeward starts. Each appends its arguments and environment to `log`.
 fn install_recording_programs(repo: &HostedRepo, bin: &Path, log: &Path) {
     let install = |name: &str, behaviour: &str| {
         let log = log.display();
         let record = format!("{{ echo \"argv {name} $*\"; env | sed 's/^/env {name} /'; }} >> '{log}'");
-        script(&bin.join(name), &format!("{record}\n{behaviour}"));
+        write_script(&bin.join(name), &format!("{record}\n{behaviour}"));
     };
     let exec_path = repo.local.git(&["--exec-path"]);
     let credential = "{apiVersion: client.authentication.k8s.io/v1, kind: ExecCredential, status: {token: p1ugged}}";
@@ -44,7 +44,7 @@ fn kubeconfig_with_plugin(plugin: &Path) -> String {
 
 #[test]
 fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
-    let repo = HostedRepo::new(Kind::Gitea);
+    let repo = HostedRepo::new(ForgeKind::Gitea);
     repo.local.git(&["config", "gpg.format", "ssh"]);
     repo.local.git(&["config", "user.signingkey", "key::ssh-ed25519 AAAA"]);
 
@@ -75,7 +75,7 @@ fn no_program_gets_the_token_in_an_argument_and_only_git_in_its_environment() {
 #[test_with::executable(strace)]
 #[test]
 fn no_argument_and_no_other_variable_of_any_process_holds_the_token() {
-    let repo = HostedRepo::new(Kind::GitLab);
+    let repo = HostedRepo::new(ForgeKind::GitLab);
     let log = tempfile::NamedTempFile::new().unwrap();
 
     let mut strace = repo.local.command_in_repo("strace");

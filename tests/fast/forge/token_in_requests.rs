@@ -1,6 +1,6 @@
 //! Checks that the client sends the token only in one header and only to the forge, and never prints it.
 
-use leeward::forge::{Environment, Kind, Past, Project};
+use leeward::forge::{ForgeEnvironment, ForgeKind, Project, ReopenPolicy};
 use serde_json::json;
 
 use crate::forge::fake::FakeForge;
@@ -25,7 +25,7 @@ fn a_token_that_the_forge_echoes_is_masked_in_errors() {
             let server = Server::always(response);
             let client = connect(kind, &server);
 
-            let error = client.keep(&sample_draft(), &marker(), Past::default()).unwrap_err();
+            let error = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap_err();
 
             // Another error, such as a timeout, would not contain the token in the first place.
             let message = ErrorText::new(&error, server.port).message;
@@ -41,15 +41,18 @@ fn a_token_that_the_forge_echoes_is_masked_in_errors() {
 fn the_token_is_in_one_header_of_each_request_and_nowhere_else() {
     for fake in FakeForge::all() {
         let client = fake.client();
-        let result = client.keep(&sample_draft(), &marker(), Past::default()).unwrap();
-        client.comment(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
+        let result = client.open_or_update(&sample_draft(), &marker(), ReopenPolicy::default()).unwrap();
+        client.sync_comments(result.pull.number, "preview", &preview_parts(&["one"])).unwrap();
         let requests = fake.server.requests();
         assert!(requests.iter().any(|request| request.method == "POST"), "{requests:?}");
 
         for request in requests {
             let headers_with_token: Vec<&String> =
                 request.headers.iter().filter(|(_, value)| value.contains(CANARY)).map(|(name, _)| name).collect();
-            assert_eq!(headers_with_token, [if fake.kind == Kind::GitLab { "private-token" } else { "authorization" }]);
+            assert_eq!(
+                headers_with_token,
+                [if fake.kind == ForgeKind::GitLab { "private-token" } else { "authorization" }]
+            );
             assert!(!request.target.contains(CANARY) && !request.text().contains(CANARY));
         }
         assert!(!format!("{client:?}{result:?}").contains(CANARY));
@@ -64,7 +67,9 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
     for status in [301, 302, 303, 307, 308] {
         let server = Server::always(json_response(status, &json!({})).with_header("location", &other_url));
 
-        let error = connect(Kind::GitHub, &server).keep(&sample_draft(), &marker(), Past::default()).unwrap_err();
+        let error = connect(ForgeKind::GitHub, &server)
+            .open_or_update(&sample_draft(), &marker(), ReopenPolicy::default())
+            .unwrap_err();
         assert!(ErrorText::new(&error, server.port).message.contains("was redirected"), "{error:#}");
     }
     let link = format!("<{other_url}>; rel=\"next\"");
@@ -73,15 +78,17 @@ fn no_redirect_and_no_link_is_followed_to_another_server() {
         (_, Some("1")) => json_response(200, &json!([])).with_header("link", &link),
         _ => json_response(200, &json!([])),
     });
-    assert_eq!(connect(Kind::GitHub, &server).find("x", "main", &marker()).unwrap(), None);
+    assert_eq!(connect(ForgeKind::GitHub, &server).find("x", "main", &marker()).unwrap(), None);
     assert_eq!(server.request_lines().len(), 3);
     assert_eq!(other.request_lines(), Vec::<String>::new());
 }
 
 #[test]
 fn parsing_a_remote_url_never_reveals_credentials() {
-    let environment =
-        Environment::of([("GITHUB_SERVER_URL", format!("https://u:{CANARY}@h")), ("GH_TOKEN", CANARY.to_owned())]);
+    let environment = ForgeEnvironment::from_variables([
+        ("GITHUB_SERVER_URL", format!("https://u:{CANARY}@h")),
+        ("GH_TOKEN", CANARY.to_owned()),
+    ]);
     for url in [
         format!("https://u:{CANARY}@git.example/o/r"),
         format!("https://{CANARY}@github.com/o"),

@@ -1,7 +1,7 @@
 //! Runs `leeward withdraw` against each fake forge. It closes the pull request and deletes the proposal branch,
 //! unless that would lose another person's commit.
 
-use leeward::forge::Kind;
+use leeward::forge::ForgeKind;
 
 use crate::forge::fake::endpoints;
 use crate::forge::fake::responses::error_response;
@@ -131,9 +131,9 @@ fn a_pull_request_that_cannot_be_reopened_is_replaced_once() {
         withdraw(&repo);
 
         let reopen = match repo.forge.kind {
-            Kind::GitHub => format!("PATCH /api/v3/repos/o/r/pulls/{number}"),
-            Kind::GitLab => format!("PUT /api/v4/projects/g%2Fs%2Fr/merge_requests/{number}"),
-            Kind::Gitea => format!("PATCH /api/v1/repos/o/r/pulls/{number}"),
+            ForgeKind::GitHub => format!("PATCH /api/v3/repos/o/r/pulls/{number}"),
+            ForgeKind::GitLab => format!("PUT /api/v4/projects/g%2Fs%2Fr/merge_requests/{number}"),
+            ForgeKind::Gitea => format!("PATCH /api/v1/repos/o/r/pulls/{number}"),
         };
         let open_states = || repo.forge.state().pulls.iter().map(|pull| pull.is_open).collect::<Vec<_>>();
 

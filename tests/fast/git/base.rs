@@ -1,6 +1,6 @@
 //! Tests how the adapter finds the base, the commit that a proposal starts from: by default and from `--base`.
 
-use leeward::failure::Kind;
+use leeward::failure::FailureKind;
 
 use crate::git::fixture::{BRANCH, TestRepoExt as _, assert_fails, propose, sample_changes, sample_repo};
 use crate::support::repo::TestRepo;
@@ -29,24 +29,29 @@ fn falls_back_to_main_or_master_if_the_remote_has_no_default() {
 
     repo.git(&["branch", "master"]);
     clone.git(&["fetch", "-q"]);
-    assert_fails(clone.open().base(None), Kind::Refused, Some("--base origin/main"), &["both `main` and `master`"]);
+    assert_fails(
+        clone.open().base(None),
+        FailureKind::Refused,
+        Some("--base origin/main"),
+        &["both `main` and `master`"],
+    );
 
     clone.git(&["update-ref", "-d", "refs/remotes/origin/main"]);
     clone.git(&["symbolic-ref", "refs/remotes/origin/HEAD", "refs/remotes/origin/gone"]);
     assert_eq!(default_base(&clone), "origin/master");
 
     clone.git(&["update-ref", "-d", "refs/remotes/origin/master"]);
-    assert_fails(clone.open().base(None), Kind::Refused, Some("--base REV"), &["`origin`"]);
+    assert_fails(clone.open().base(None), FailureKind::Refused, Some("--base REV"), &["`origin`"]);
 }
 
 #[test]
 fn chooses_among_several_remotes() {
     let repo = sample_repo();
     for remote in ["fork", "other"] {
-        repo.git(&["remote", "add", remote, &format!("file://{}", repo.repo().display())]);
+        repo.git(&["remote", "add", remote, &format!("file://{}", repo.path().display())]);
         repo.git(&["fetch", "-q", remote]);
     }
-    assert_fails(repo.open().base(None), Kind::Refused, Some("--base fork/main"), &["`fork`, `other`"]);
+    assert_fails(repo.open().base(None), FailureKind::Refused, Some("--base fork/main"), &["`fork`, `other`"]);
 
     repo.git(&["config", "branch.main.remote", "other"]);
     assert_eq!(default_base(&repo), "other/main");
@@ -73,16 +78,21 @@ fn takes_the_checked_out_branch_without_a_remote() {
     assert_eq!(default_base(&repo), "main");
 
     repo.git(&["branch", "master"]);
-    assert_fails(repo.open().base(None), Kind::Refused, Some("--base REV"), &["no branch of yours is checked out"]);
+    assert_fails(
+        repo.open().base(None),
+        FailureKind::Refused,
+        Some("--base REV"),
+        &["no branch of yours is checked out"],
+    );
 }
 
 #[test]
 fn refuses_an_unborn_branch_and_a_remote_that_was_never_fetched() {
     let repo = TestRepo::empty();
-    assert_fails(repo.open().base(None), Kind::Refused, Some("--base REV"), &["`main` has no commit yet"]);
+    assert_fails(repo.open().base(None), FailureKind::Refused, Some("--base REV"), &["`main` has no commit yet"]);
 
     repo.git(&["remote", "add", "origin", "https://example.org/x.git"]);
-    assert_fails(repo.open().base(None), Kind::Refused, Some("git fetch origin"), &["`origin`"]);
+    assert_fails(repo.open().base(None), FailureKind::Refused, Some("git fetch origin"), &["`origin`"]);
 }
 
 #[test]
@@ -101,22 +111,22 @@ fn resolves_revisions_and_refuses_missing_ones() {
     for missing in
         ["nope", "main~1", "deadbeef", "deadbeefdeadbeefdeadbeefdeadbeefdeadbeef", "v2^{}", "main@{upstream}"]
     {
-        assert_fails(repository.base(Some(missing)), Kind::Refused, hint, &[&format!("`{missing}`")]);
+        assert_fails(repository.base(Some(missing)), FailureKind::Refused, hint, &[&format!("`{missing}`")]);
     }
     for invalid in ["", "a b", "..", "main..v1", "\u{7}", "a\n"] {
-        assert_fails(repository.base(Some(invalid)), Kind::Refused, hint, &["failed to resolve revision"]);
+        assert_fails(repository.base(Some(invalid)), FailureKind::Refused, hint, &["failed to resolve revision"]);
     }
-    assert_fails(repository.base(Some("main:docs")), Kind::Refused, Some("--base REV"), &["not a commit"]);
+    assert_fails(repository.base(Some("main:docs")), FailureKind::Refused, Some("--base REV"), &["not a commit"]);
 }
 
 #[test]
 fn an_unreadable_commit_is_not_reported_as_missing() {
     let repo = sample_repo();
     let first = repo.rev_parse("main");
-    let object = repo.repo().join(".git/objects").join(&first[..2]).join(&first[2..]);
+    let object = repo.path().join(".git/objects").join(&first[..2]).join(&first[2..]);
     std::fs::remove_file(object).unwrap();
-    assert_fails(repo.open().base(Some("main")), Kind::Outside, Some("git fsck --full"), &["`main`"]);
-    assert_fails(repo.open().base(None), Kind::Outside, None, &["refs/heads/main"]);
+    assert_fails(repo.open().base(Some("main")), FailureKind::External, Some("git fsck --full"), &["`main`"]);
+    assert_fails(repo.open().base(None), FailureKind::External, None, &["refs/heads/main"]);
 }
 
 #[test]
@@ -148,7 +158,7 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
     let clone = repo.clone_to("clone", &[]).with_local_settings();
     let trunk_for = |base: Option<&str>| {
         let repository = clone.open();
-        let trunk = repository.trunk(&repository.base(base).unwrap()).unwrap();
+        let trunk = repository.base_branch(&repository.base(base).unwrap()).unwrap();
         (trunk.branch, trunk.is_default)
     };
     let main = (Some("main".to_owned()), Some(true));
@@ -166,8 +176,8 @@ fn finds_the_target_branch_and_whether_it_is_the_default() {
 fn remote_urls_are_returned_without_credentials() {
     let repo = sample_repo();
     let base = repo.open().base(None).unwrap();
-    assert_eq!(repo.open().trunk(&base).unwrap().addresses, Vec::<String>::new());
+    assert_eq!(repo.open().base_branch(&base).unwrap().addresses, Vec::<String>::new());
 
     repo.git(&["remote", "add", "far", "https://me:geheim@git.example.org/dba/fleet.git"]);
-    assert_eq!(repo.open().trunk(&base).unwrap().addresses, ["https://git.example.org/dba/fleet.git"]);
+    assert_eq!(repo.open().base_branch(&base).unwrap().addresses, ["https://git.example.org/dba/fleet.git"]);
 }

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::git::fixture::{BRANCH, now, propose, sample_changes, sample_repo};
 use crate::git::push::setup::{GIT_TIMEOUT, PushSetup, publish_at};
 use crate::support::git;
-use crate::support::repo::{isolated_command, variable};
+use crate::support::repo::{env_var, isolated_command};
 
 /// Passes the repository's path to the child.
 const REPO_VARIABLE: &str = "LEEWARD_TEST_CHILD_REPO";
@@ -112,24 +112,24 @@ fn push_job(repository: &Repository) -> anyhow::Result<String> {
 
 #[test]
 fn a_child_process_commits_the_proposal() {
-    if let Some(repo) = variable(REPO_VARIABLE) {
+    if let Some(repo) = env_var(REPO_VARIABLE) {
         println!("{}", result_line(repo.as_ref(), propose_job));
     } else {
         let repo = sample_repo();
 
-        let child = run_child(&mut propose_command(&[], &repo.repo()));
+        let child = run_child(&mut propose_command(&[], &repo.path()));
         assert_eq!(child.value(), repo.rev_parse(BRANCH));
     }
 }
 
 #[test]
 fn a_child_process_pushes_the_proposal() {
-    if let Some(repo) = variable(REPO_VARIABLE) {
+    if let Some(repo) = env_var(REPO_VARIABLE) {
         println!("{}", result_line(repo.as_ref(), push_job));
     } else {
         let setup = PushSetup::with_file_remote();
 
-        let child = run_child(&mut push_command(&[], &setup.local.repo()));
+        let child = run_child(&mut push_command(&[], &setup.local.path()));
         assert_eq!(child.value(), "Pushed");
         assert_eq!(setup.remote_tip(), setup.local.rev_parse(BRANCH));
     }

@@ -1,7 +1,7 @@
 //! Tests the step that moves the proposal branch: concurrent updates, lock files, work trees and the committer.
 
-use leeward::failure::Kind;
-use leeward::git::{Draft, Signing};
+use leeward::failure::FailureKind;
+use leeward::git::{CommitRequest, Signing};
 
 use crate::git::child_process::{propose_command, run_child};
 use crate::git::fixture::{
@@ -14,7 +14,8 @@ fn commit_with_interference(repo: &TestRepo, interfere: impl FnOnce()) -> anyhow
     let repository = repo.open();
     let base = repository.base(Some("main"))?.commit;
     let changes = sample_changes();
-    let prepared = repository.prepare(&Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })?;
+    let prepared =
+        repository.prepare(&CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })?;
 
     interfere();
     repository.commit(prepared, MESSAGE, now(), Signing::AsConfigured).map(drop)
@@ -25,18 +26,18 @@ fn never_moves_a_branch_that_moved_meanwhile() {
     let retry_hint = Some("run the command again");
     let repo = sample_repo();
     let result = commit_with_interference(&repo, || drop(repo.git(&["branch", BRANCH, "main"])));
-    assert_fails(result, Kind::Outside, retry_hint, &[BRANCH, "moved it in the meantime"]);
+    assert_fails(result, FailureKind::External, retry_hint, &[BRANCH, "moved it in the meantime"]);
     assert_eq!(repo.rev_parse(BRANCH), repo.rev_parse("main"), "the concurrent update is kept");
 
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     let result =
         commit_with_interference(&repo, || drop(repo.git(&["update-ref", &format!("refs/heads/{BRANCH}"), "main"])));
-    assert_fails(result, Kind::Outside, retry_hint, &["moved it in the meantime"]);
+    assert_fails(result, FailureKind::External, retry_hint, &["moved it in the meantime"]);
     assert_eq!(repo.rev_parse(BRANCH), repo.rev_parse("main"), "the concurrent update is kept");
 
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     let result = commit_with_interference(&repo, || drop(repo.git(&["branch", "-D", BRANCH])));
-    assert_fails(result, Kind::Outside, retry_hint, &["moved it in the meantime"]);
+    assert_fails(result, FailureKind::External, retry_hint, &["moved it in the meantime"]);
     assert!(!repo.has_branch(BRANCH), "it stays removed");
     repo.assert_fsck_passes();
 }
@@ -54,7 +55,7 @@ fn moves_a_packed_branch() {
 #[test]
 fn reports_a_lock_file_and_leaves_it_in_place() {
     let repo = sample_repo();
-    let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
     std::fs::create_dir_all(lock.parent().unwrap()).unwrap();
     std::fs::write(&lock, "").unwrap();
     let hint = format!("rm {}", lock.display());
@@ -66,7 +67,7 @@ fn reports_a_lock_file_and_leaves_it_in_place() {
     let before = repo.work_tree_snapshot();
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
-        Kind::Outside,
+        FailureKind::External,
         Some(&hint),
         &["locked", lock.to_str().unwrap()],
     );
@@ -84,23 +85,23 @@ fn refuses_a_branch_that_is_checked_out_anywhere() {
     repo.git(&["switch", "-q", BRANCH]);
 
     let before = repo.work_tree_snapshot();
-    let hint = format!("git -C {} switch --detach", repo.repo().display());
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &["checked out"]);
+    let hint = format!("git -C {} switch --detach", repo.path().display());
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::Refused, Some(&hint), &["checked out"]);
     assert_eq!(before, repo.work_tree_snapshot());
 
     let same = file_changes(&[("a", Some("a\n"))]);
     propose(&repo.open(), "main", &same).expect("the branch does not need to move");
 
     repo.git(&["switch", "-q", "--detach"]);
-    let linked = repo.top().join("linked");
+    let linked = repo.temp_dir().join("linked");
     repo.git(&["worktree", "add", "-q", linked.to_str().unwrap(), BRANCH]);
     let hint = format!("git -C {} switch --detach", linked.display());
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &["checked out"]);
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::Refused, Some(&hint), &["checked out"]);
 
     std::fs::remove_dir_all(&linked).unwrap();
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
-        Kind::Refused,
+        FailureKind::Refused,
         Some("git worktree prune"),
         &["checked out"],
     );
@@ -118,8 +119,13 @@ fn refuses_a_branch_that_is_being_rebased() {
     let repo = sample_repo();
     propose(&repo.open(), "main", &file_changes(&[("a", Some("a\n"))])).unwrap();
     repo.write(".git/rebase-merge/head-name", &format!("refs/heads/{BRANCH}\n"));
-    let hint = format!("git -C {} rebase --continue", repo.repo().display());
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &["being rebased"]);
+    let hint = format!("git -C {} rebase --continue", repo.path().display());
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::Refused,
+        Some(&hint),
+        &["being rebased"],
+    );
 }
 
 #[test]
@@ -128,10 +134,11 @@ fn requires_the_incident_trailer_in_the_message() {
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
     let changes = sample_changes();
-    let prepared =
-        repository.prepare(&Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT }).unwrap();
+    let prepared = repository
+        .prepare(&CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT })
+        .unwrap();
     let result = repository.commit(prepared, "no trailer\n", now(), Signing::Never);
-    assert_fails(result, Kind::Outside, None, &["internal error", "Leeward-Incident"]);
+    assert_fails(result, FailureKind::External, None, &["internal error", "Leeward-Incident"]);
 }
 
 #[test]
@@ -141,12 +148,12 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
     let delete_branch = |repo: &TestRepo| drop(repo.try_git(&["branch", "-D", BRANCH]));
     repo.git(&["config", "author.name", "Ann"]);
     repo.git(&["config", "committer.email", "bot@example.org"]);
-    run_child(&mut propose_command(&[], &repo.repo()));
+    run_child(&mut propose_command(&[], &repo.path()));
     assert_eq!(identities(&repo), "Ann <jane@example.org>, Jane Doe <bot@example.org>");
 
     delete_branch(&repo);
     run_child(
-        propose_command(&[], &repo.repo())
+        propose_command(&[], &repo.path())
             .env("GIT_AUTHOR_NAME", "Zoe <z>\n")
             .env("GIT_COMMITTER_EMAIL", "ci@example.org"),
     );
@@ -157,16 +164,16 @@ fn takes_author_and_committer_from_git_settings_and_environment() {
     for key in ["user.name", "user.email", "author.name", "committer.email"] {
         repo.git(&["config", "--unset", key]);
     }
-    let error = run_child(&mut propose_command(&[], &repo.repo())).error();
+    let error = run_child(&mut propose_command(&[], &repo.path())).error();
     assert_eq!([error.kind, error.hint], ["refused", "git config --global user.name 'Jane Doe'"]);
 
-    let global = repo.top().join("gitconfig");
+    let global = repo.temp_dir().join("gitconfig");
     std::fs::write(&global, "[user]\n\tname = Global\n").unwrap();
-    let error = run_child(propose_command(&[], &repo.repo()).env("GIT_CONFIG_GLOBAL", &global)).error();
+    let error = run_child(propose_command(&[], &repo.path()).env("GIT_CONFIG_GLOBAL", &global)).error();
     assert_eq!([error.kind, error.hint], ["refused", "git config --global user.email jane@example.org"]);
 
     run_child(
-        propose_command(&[], &repo.repo())
+        propose_command(&[], &repo.path())
             .env("GIT_CONFIG_GLOBAL", &global)
             .env("GIT_CONFIG_COUNT", "1")
             .env("GIT_CONFIG_KEY_0", "user.email")

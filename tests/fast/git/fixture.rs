@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use leeward::failure::{Kind, hint_of, kind_of};
-use leeward::git::{Commit, Draft, Outcome, Repository, Signing};
+use leeward::failure::{FailureKind, hint_of, kind_of};
+use leeward::git::{BranchUpdate, Commit, CommitRequest, Repository, Signing};
 use leeward::model::path::RepoPath;
 
 use crate::support::repo::{NOW, TestRepo, files_below};
@@ -56,7 +56,7 @@ impl TestRepoExt for TestRepo {
     }
 
     fn open(&self) -> Repository {
-        Repository::open(&self.repo()).unwrap()
+        Repository::open(&self.path()).unwrap()
     }
 
     fn has_branch(&self, branch: &str) -> bool {
@@ -72,7 +72,7 @@ impl TestRepoExt for TestRepo {
     }
 
     fn work_tree_snapshot(&self) -> BTreeMap<PathBuf, Vec<u8>> {
-        let mut files = files_below(&self.repo());
+        let mut files = files_below(&self.path());
         files.retain(|path, _| {
             !path.starts_with(".git") || path == Path::new(".git/index") || path == Path::new(".git/HEAD")
         });
@@ -125,9 +125,13 @@ pub(crate) fn now() -> jiff::Timestamp {
 }
 
 /// Commits `changes` to [`BRANCH`] as a proposal against the revision `base`.
-pub(crate) fn propose(repository: &Repository, base: &str, changes: &Changes) -> anyhow::Result<(Outcome, Commit)> {
+pub(crate) fn propose(
+    repository: &Repository,
+    base: &str,
+    changes: &Changes,
+) -> anyhow::Result<(BranchUpdate, Commit)> {
     let base = repository.base(Some(base))?.commit;
-    let prepared = repository.prepare(&Draft { base: &base, branch: BRANCH, changes, incident: INCIDENT })?;
+    let prepared = repository.prepare(&CommitRequest { base: &base, branch: BRANCH, changes, incident: INCIDENT })?;
     let outcome = prepared.outcome().clone();
     let commit = repository.commit(prepared, MESSAGE, now(), Signing::AsConfigured)?;
     Ok((outcome, commit))
@@ -135,7 +139,7 @@ pub(crate) fn propose(repository: &Repository, base: &str, changes: &Changes) ->
 
 /// Asserts that `result` is an error with this kind and hint, and that its message contains all `fragments`.
 #[track_caller]
-pub(crate) fn assert_fails<T>(result: anyhow::Result<T>, kind: Kind, hint: Option<&str>, fragments: &[&str]) {
+pub(crate) fn assert_fails<T>(result: anyhow::Result<T>, kind: FailureKind, hint: Option<&str>, fragments: &[&str]) {
     let Err(error) = result else { panic!("expected an error") };
     let message = format!("{error:#}");
 

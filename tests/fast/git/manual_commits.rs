@@ -1,7 +1,7 @@
 //! Tests that leeward keeps commits that people add to its proposal branch, and refuses to overwrite their edits.
 
-use leeward::failure::Kind;
-use leeward::git::Outcome;
+use leeward::failure::FailureKind;
+use leeward::git::BranchUpdate;
 
 use crate::git::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, assert_fails, changes_for_kustomization, file_changes,
@@ -28,10 +28,10 @@ fn builds_on_a_manual_commit_to_an_unrelated_file() {
     let manual_commit = repo.commit_on(BRANCH, "docs/runbook.md", "call Pat\n");
 
     let (outcome, _) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, Outcome::AlreadyProposed(commit) if commit.id == manual_commit));
+    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(commit) if commit.id == manual_commit));
 
     let (outcome, _) = propose(&repo.open(), "main", &revised_changes()).unwrap();
-    assert!(matches!(outcome, Outcome::FastForward { tip } if tip.id == manual_commit));
+    assert!(matches!(outcome, BranchUpdate::FastForward { tip } if tip.id == manual_commit));
     assert_eq!(repo.show(BRANCH, "docs/runbook.md"), "call Pat\n");
     assert_eq!(repo.show(BRANCH, OVERLAY), "kind: Incident\nstage: other\n");
 }
@@ -49,7 +49,7 @@ fn carries_changes_over_to_a_new_base() {
     repo.commit("other end");
 
     let (outcome, merge) = propose(&repo.open(), "main", &revised_changes()).unwrap();
-    assert!(matches!(outcome, Outcome::Merge { tip, .. } if tip.id == manual_commit));
+    assert!(matches!(outcome, BranchUpdate::Merge { tip, .. } if tip.id == manual_commit));
     assert_eq!(repo.show(BRANCH, "docs/README.md"), "ONE\ntwo\nthree\nfour\nfive\nsix\nSEVEN\n");
 
     let paths = repo.git(&["diff", "--name-only", "main", BRANCH]);
@@ -74,8 +74,8 @@ fn refuses_to_overwrite_an_edited_overlay_until_the_edit_is_reverted() {
     let manual_commit = repo.commit_on(BRANCH, OVERLAY, "kind: Incident\nby: hand\n");
     let hint = format!("git show {}", &manual_commit[..7]);
     let fragments = [&manual_commit[..7], OVERLAY, "until you revert it there"];
-    assert_fails(propose(&repo.open(), "main", &revised_changes()), Kind::Refused, Some(&hint), &fragments);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, Some(&hint), &fragments);
+    assert_fails(propose(&repo.open(), "main", &revised_changes()), FailureKind::Refused, Some(&hint), &fragments);
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::Refused, Some(&hint), &fragments);
     assert_eq!(repo.rev_parse(BRANCH), manual_commit);
 
     repo.commit_on(BRANCH, OVERLAY, "kind: Incident\n");
@@ -93,20 +93,25 @@ fn an_amended_leeward_commit_counts_as_manual() {
     let manual_commit = repo.rev_parse(BRANCH);
 
     let (outcome, _) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert!(matches!(&outcome, Outcome::AlreadyProposed(commit) if commit.id == manual_commit), "{outcome:?}");
+    assert!(matches!(&outcome, BranchUpdate::AlreadyProposed(commit) if commit.id == manual_commit), "{outcome:?}");
 
     let kustomization = "namePrefix: x-\nresources:\n  - cr.yaml\n";
     repo.write(KUSTOMIZATION, kustomization);
     repo.commit("prefix");
     let mut updated = changes_for_kustomization(kustomization);
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert!(matches!(&outcome, Outcome::Merge { tip, .. } if tip.id == manual_commit), "{outcome:?}");
+    assert!(matches!(&outcome, BranchUpdate::Merge { tip, .. } if tip.id == manual_commit), "{outcome:?}");
     assert_eq!(repo.show(BRANCH, "docs/runbook.md"), "call Pat\n");
 
     // After the amend, leeward cannot tell which lines of the overlay were edited by hand.
     updated.extend(file_changes(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
     let hint = format!("git show {}", &manual_commit[..7]);
-    assert_fails(propose(&repo.open(), "main", &updated), Kind::Refused, Some(&hint), &["does not overwrite it"]);
+    assert_fails(
+        propose(&repo.open(), "main", &updated),
+        FailureKind::Refused,
+        Some(&hint),
+        &["does not overwrite it"],
+    );
 
     repo.git(&["switch", "-q", BRANCH]);
     repo.git(&["revert", "--no-edit", &manual_commit]);
@@ -122,7 +127,7 @@ fn refuses_to_take_over_a_file_that_people_changed() {
     let mut with_readme = revised_changes();
     with_readme.extend(file_changes(&[("docs/README.md", Some("ours\n"))]));
     let hint = format!("git show {}", &manual_commit[..7]);
-    assert_fails(propose(&repo.open(), "main", &with_readme), Kind::Refused, Some(&hint), &["`docs/README.md`"]);
+    assert_fails(propose(&repo.open(), "main", &with_readme), FailureKind::Refused, Some(&hint), &["`docs/README.md`"]);
 }
 
 #[test]
@@ -135,7 +140,7 @@ fn a_conflict_with_the_base_is_refused_and_names_the_manual_commit() {
 
     let result = propose(&repo.open(), "main", &revised_changes());
     let fragments = [&manual_commit[..7], "`docs/README.md`", "so does the base: merge it into the branch by hand"];
-    assert_fails(result, Kind::Refused, Some(&hint), &fragments);
+    assert_fails(result, FailureKind::Refused, Some(&hint), &fragments);
     assert_eq!(repo.rev_parse(BRANCH), manual_commit);
 
     repo.git(&["switch", "-q", BRANCH]);
@@ -152,7 +157,12 @@ fn refuses_a_folder_where_the_base_has_a_file_now() {
     repo.write("notes", "a file\n");
     repo.commit("meanwhile");
     let hint = format!("git show {}", &manual_commit[..7]);
-    assert_fails(propose(&repo.open(), "main", &revised_changes()), Kind::Refused, Some(&hint), &["`notes/today.md`"]);
+    assert_fails(
+        propose(&repo.open(), "main", &revised_changes()),
+        FailureKind::Refused,
+        Some(&hint),
+        &["`notes/today.md`"],
+    );
 }
 
 #[test]
@@ -166,12 +176,12 @@ fn a_clean_merge_of_the_base_is_not_a_manual_edit() {
     let kustomization = "namePrefix: x-\nresources:\n  - cr.yaml\n";
 
     let (outcome, _) = propose(&repo.open(), "main", &changes_for_kustomization(kustomization)).unwrap();
-    assert!(matches!(outcome, Outcome::AlreadyProposed(_)), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
 
     let mut updated = changes_for_kustomization(kustomization);
     updated.extend(file_changes(&[(OVERLAY, Some("kind: Incident\nstage: other\n"))]));
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert!(matches!(outcome, Outcome::FastForward { .. }), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::FastForward { .. }), "{outcome:?}");
     assert_eq!(repo.show(BRANCH, KUSTOMIZATION), format!("{kustomization}components: [recovery/minio-a]\n"));
     repo.assert_fsck_passes();
 }

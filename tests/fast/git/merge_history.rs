@@ -1,20 +1,20 @@
 //! Tests how the adapter reads from the history of the base whether a proposal was merged, squashed or reverted.
 
-use leeward::git::{Landing, Repository};
+use leeward::git::{ChangeStatus, Repository};
 
 use crate::git::fixture::{BRANCH, INCIDENT, OVERLAY, TestRepoExt as _, propose, sample_changes, sample_repo};
 use crate::support::repo::TestRepo;
 
 /// Looks up the sample proposal in the history of `main`.
-fn merge_state(repo: &Repository) -> Landing {
+fn merge_state(repo: &Repository) -> ChangeStatus {
     let base = repo.base(Some("main")).unwrap().commit;
-    repo.landing(&base, OVERLAY, INCIDENT, &|bytes| bytes.starts_with(b"kind: Incident")).unwrap()
+    repo.change_status(&base, OVERLAY, INCIDENT, &|bytes| bytes.starts_with(b"kind: Incident")).unwrap()
 }
 
 /// Returns the commit that added the proposal to `main`, and its merge commit. Panics if it is not merged.
 fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
     match merge_state(&repo.open()) {
-        Landing::Stands { commit, merge } => (commit.map(|commit| commit.id), merge.map(|merge| merge.id)),
+        ChangeStatus::Merged { commit, merge } => (commit.map(|commit| commit.id), merge.map(|merge| merge.id)),
         other => panic!("{other:?}"),
     }
 }
@@ -22,7 +22,7 @@ fn commit_and_merge_ids(repo: &TestRepo) -> (Option<String>, Option<String>) {
 #[test]
 fn finds_the_proposal_and_its_merge_below_later_commits() {
     let repo = sample_repo();
-    assert_eq!(merge_state(&repo.open()), Landing::Never);
+    assert_eq!(merge_state(&repo.open()), ChangeStatus::NeverMerged);
 
     let (_, proposal) = propose(&repo.open(), "main", &sample_changes()).unwrap();
     repo.write("docs/between.md", "x\n");
@@ -34,8 +34,8 @@ fn finds_the_proposal_and_its_merge_below_later_commits() {
     assert_eq!(commit_and_merge_ids(&repo), (Some(proposal.id.clone()), Some(merge)));
 
     let base = repo.open().base(Some("main")).unwrap().commit;
-    assert_eq!(repo.open().newest_ours(&base, INCIDENT).unwrap(), Some(proposal));
-    assert_eq!(repo.open().newest_ours(&base, "other").unwrap(), None);
+    assert_eq!(repo.open().latest_incident_commit(&base, INCIDENT).unwrap(), Some(proposal));
+    assert_eq!(repo.open().latest_incident_commit(&base, "other").unwrap(), None);
 }
 
 #[test]
@@ -67,7 +67,9 @@ fn finds_a_revert_and_the_revert_of_that_revert() {
     repo.write("docs/later.md", "x\n");
     repo.commit("later");
     match merge_state(&repo.open()) {
-        Landing::TakenOut(commit) => assert_eq!((commit.id, commit.summary.as_str()), (revert, "Revert \"merge\"")),
+        ChangeStatus::Reverted(commit) => {
+            assert_eq!((commit.id, commit.summary.as_str()), (revert, "Revert \"merge\""))
+        }
         other => panic!("{other:?}"),
     }
     repo.git(&["revert", "--no-edit", "HEAD~1"]);

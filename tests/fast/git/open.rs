@@ -2,8 +2,8 @@
 
 use std::process::Command;
 
-use leeward::failure::{Kind, hint_of};
-use leeward::git::{Outcome, Repository};
+use leeward::failure::{FailureKind, hint_of};
+use leeward::git::{BranchUpdate, Repository};
 
 use crate::git::fixture::{
     BRANCH, OVERLAY, TestRepoExt as _, assert_fails, file_changes, propose, sample_changes, sample_repo,
@@ -12,17 +12,17 @@ use crate::support::repo::{Run, TestRepo};
 
 /// Asserts that opening the repository is refused, and runs the error's hint as a shell command.
 fn assert_refused_then_run_hint(repo: &TestRepo, fragments: &[&str]) {
-    let hint = Repository::open(&repo.repo()).err().and_then(|error| hint_of(&error).map(ToString::to_string)).unwrap();
-    assert_fails(Repository::open(&repo.repo()), Kind::Refused, Some(&hint), fragments);
+    let hint = Repository::open(&repo.path()).err().and_then(|error| hint_of(&error).map(ToString::to_string)).unwrap();
+    assert_fails(Repository::open(&repo.path()), FailureKind::Refused, Some(&hint), fragments);
 
-    Run::of(repo.command_in_repo("sh").args(["-ec", &hint])).success();
+    Run::from_command(repo.command_in_repo("sh").args(["-ec", &hint])).success();
 }
 
 #[test]
 fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
     let repo = sample_repo();
     let first = repo.rev_parse("main");
-    let inside = Repository::open(&repo.repo().join("clusters/prod")).unwrap();
+    let inside = Repository::open(&repo.path().join("clusters/prod")).unwrap();
     assert_eq!(inside.base(None).unwrap().commit.id, first);
 
     let bare = repo.clone_to("bare", &["--bare"]).with_local_settings();
@@ -31,13 +31,13 @@ fn opens_a_subfolder_a_bare_repository_and_linked_work_trees() {
     propose(&bare.open(), "main", &sample_changes()).unwrap();
     bare.assert_fsck_passes();
 
-    let work_tree = repo.top().join("apart");
-    let git_folder = repo.top().join("apart.git");
+    let work_tree = repo.temp_dir().join("apart");
+    let git_folder = repo.temp_dir().join("apart.git");
     let option = format!("--separate-git-dir={}", git_folder.display());
     repo.git(&["clone", "-q", &option, ".", work_tree.to_str().unwrap()]);
     assert_eq!(Repository::open(&work_tree.join("docs")).unwrap().base(None).unwrap().name, "origin/main");
 
-    let linked = repo.top().join("linked");
+    let linked = repo.temp_dir().join("linked");
     repo.git(&["worktree", "add", "-q", "-b", "work", linked.to_str().unwrap()]);
     let linked = repo.sibling("linked");
     let second = linked.commit("second");
@@ -62,15 +62,20 @@ fn works_in_a_shallow_clone_and_a_worktree_of_it() {
     propose(&shallow.open(), "origin/main", &sample_changes()).unwrap();
     shallow.assert_fsck_passes();
 
-    let linked = repo.top().join("linked");
+    let linked = repo.temp_dir().join("linked");
     shallow.git(&["worktree", "add", "-q", "--detach", linked.to_str().unwrap()]);
     let linked = repo.sibling("linked").open();
     let (outcome, _) = propose(&linked, "origin/main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, Outcome::AlreadyProposed(_)), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
 
     let main = linked.base(Some("main")).unwrap().commit;
     assert!(linked.is_ancestor(&main, &linked.base(Some(BRANCH)).unwrap().commit).unwrap());
-    assert_fails(linked.base(Some("main~1")), Kind::Refused, Some("git fetch --unshallow"), &["main~1", "shallow"]);
+    assert_fails(
+        linked.base(Some("main~1")),
+        FailureKind::Refused,
+        Some("git fetch --unshallow"),
+        &["main~1", "shallow"],
+    );
 }
 
 #[test]
@@ -82,15 +87,15 @@ fn needs_the_full_history_only_to_change_a_branch() {
     let shallow = repo.clone_to("shallow", &["--depth=1", "--no-single-branch"]).with_local_settings();
 
     let (outcome, _) = propose(&shallow.open(), "origin/main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, Outcome::AlreadyProposed(_)), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
 
     let other = file_changes(&[(OVERLAY, Some("other\n"))]);
     let hint = Some("git fetch --unshallow");
-    assert_fails(propose(&shallow.open(), "origin/main", &other), Kind::Refused, hint, &["shallow"]);
+    assert_fails(propose(&shallow.open(), "origin/main", &other), FailureKind::Refused, hint, &["shallow"]);
 
     shallow.git(&["fetch", "-q", "--unshallow"]);
     let (outcome, _) = propose(&shallow.open(), "origin/main", &other).unwrap();
-    assert!(matches!(outcome, Outcome::Merge { .. }), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::Merge { .. }), "{outcome:?}");
     shallow.assert_fsck_passes();
 }
 
@@ -106,18 +111,28 @@ fn refuses_to_change_a_branch_that_a_shallow_clone_shows_in_part() {
     let shallow = repo.clone_to("shallow", &["--depth=2", "--no-single-branch"]).with_local_settings();
 
     let (outcome, _) = propose(&shallow.open(), "origin/main", &sample_changes()).unwrap();
-    assert!(matches!(outcome, Outcome::AlreadyProposed(_)), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
 
     let other = file_changes(&[(OVERLAY, Some("other\n"))]);
     let hint = Some("git fetch --unshallow");
-    assert_fails(propose(&shallow.open(), "origin/main", &other), Kind::Refused, hint, &["shallow"]);
+    assert_fails(propose(&shallow.open(), "origin/main", &other), FailureKind::Refused, hint, &["shallow"]);
 }
 
 #[test]
 fn refuses_a_folder_outside_a_repository() {
     let folder = tempfile::tempdir().unwrap();
-    assert_fails(Repository::open(folder.path()), Kind::Refused, Some("--repo DIR"), &["not inside a git repository"]);
-    assert_fails(Repository::open(&folder.path().join("no")), Kind::Refused, Some("--repo DIR"), &["no such folder"]);
+    assert_fails(
+        Repository::open(folder.path()),
+        FailureKind::Refused,
+        Some("--repo DIR"),
+        &["not inside a git repository"],
+    );
+    assert_fails(
+        Repository::open(&folder.path().join("no")),
+        FailureKind::Refused,
+        Some("--repo DIR"),
+        &["no such folder"],
+    );
 }
 
 #[test]
@@ -138,7 +153,7 @@ fn refuses_a_partial_clone_until_all_objects_are_fetched() {
 #[test]
 fn refuses_sha256_until_it_is_converted() {
     let repo = sample_repo();
-    let other = repo.top().join("other");
+    let other = repo.temp_dir().join("other");
     repo.git(&["init", "-q", "-b", "main", "--object-format=sha256", other.to_str().unwrap()]);
     let other = repo.sibling("other");
     other.write("a", "a\n");
@@ -153,13 +168,13 @@ fn refuses_reftable_and_unknown_extensions() {
     repo.git(&["config", "core.repositoryformatversion", "1"]);
     repo.git(&["config", "extensions.refstorage", "reftable"]);
     let hint = Some("git refs migrate --ref-format=files");
-    assert_fails(Repository::open(&repo.repo()), Kind::Refused, hint, &["reftable"]);
+    assert_fails(Repository::open(&repo.path()), FailureKind::Refused, hint, &["reftable"]);
 
     repo.git(&["config", "-f", ".git/config", "--unset", "extensions.refstorage"]);
     repo.git(&["config", "extensions.tomorrow", "true"]);
     assert_fails(
-        Repository::open(&repo.repo()),
-        Kind::Refused,
+        Repository::open(&repo.path()),
+        FailureKind::Refused,
         None,
         &["unsupported extension", "extensions.tomorrow"],
     );
@@ -169,8 +184,8 @@ fn refuses_reftable_and_unknown_extensions() {
 #[ignore = "needs root"]
 fn refuses_a_repository_of_another_user_as_git_does() {
     let repo = sample_repo();
-    let chown = Command::new("chown").args(["-R", "65534"]).arg(repo.repo()).status().unwrap();
+    let chown = Command::new("chown").args(["-R", "65534"]).arg(repo.path()).status().unwrap();
     assert!(chown.success(), "this test needs root to change the owner of a repository");
-    let hint = format!("git config --global --add safe.directory {}", repo.repo().display());
-    assert_fails(Repository::open(&repo.repo()), Kind::Refused, Some(&hint), &["another user"]);
+    let hint = format!("git config --global --add safe.directory {}", repo.path().display());
+    assert_fails(Repository::open(&repo.path()), FailureKind::Refused, Some(&hint), &["another user"]);
 }

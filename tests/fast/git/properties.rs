@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use leeward::git::Outcome;
+use leeward::git::BranchUpdate;
 
 use crate::git::fixture::{
     BRANCH, Changes, KUSTOMIZATION, OVERLAY, TestRepoExt as _, changes_for_kustomization, file_changes, propose,
@@ -79,7 +79,7 @@ impl History {
                 // A forge deletes the branch after a squash. If the squash had conflicts, the branch's edits are gone with it.
                 self.merge(&["--squash"]);
                 self.repo.git(&["branch", "-q", "-D", BRANCH]);
-                self.notes.retain(|path, _| self.repo.repo().join(path).exists());
+                self.notes.retain(|path, _| self.repo.path().join(path).exists());
             }
         }
     }
@@ -114,11 +114,11 @@ impl History {
         self.assert_contents(&commit.id, &proposed, &outcome);
 
         let (again, same) = propose(&self.repo.open(), "main", &proposed).unwrap();
-        assert_eq!((again, &same), (Outcome::AlreadyProposed(same.clone()), &commit));
+        assert_eq!((again, &same), (BranchUpdate::AlreadyProposed(same.clone()), &commit));
     }
 
     /// Asserts that commit `id` has the proposed files and the manual edits, and changes nothing else.
-    fn assert_contents(&self, id: &str, proposed: &Changes, outcome: &Outcome) {
+    fn assert_contents(&self, id: &str, proposed: &Changes, outcome: &BranchUpdate) {
         for (path, bytes) in proposed {
             let text = String::from_utf8(bytes.clone().unwrap()).unwrap();
             assert_eq!(self.repo.show(id, path.as_str()), text, "{path} {outcome:?}");
@@ -126,7 +126,7 @@ impl History {
         for (path, text) in &self.notes {
             assert_eq!(self.repo.show(id, path), *text, "{path} {outcome:?}");
         }
-        if !matches!(outcome, Outcome::AlreadyProposed(_)) {
+        if !matches!(outcome, BranchUpdate::AlreadyProposed(_)) {
             for path in self.repo.git(&["diff", "--name-only", "--no-renames", "main", id]).lines() {
                 let is_proposed = proposed.keys().any(|key| key.as_str() == path);
                 assert!(is_proposed || self.notes.contains_key(path), "{path} {outcome:?}");

@@ -2,8 +2,8 @@
 
 use std::os::unix::fs::PermissionsExt as _;
 
-use leeward::failure::Kind;
-use leeward::git::{Draft, Outcome};
+use leeward::failure::FailureKind;
+use leeward::git::{BranchUpdate, CommitRequest};
 
 use crate::git::fixture::{
     BRANCH, INCIDENT, KUSTOMIZATION, MESSAGE, OVERLAY, TestRepoExt as _, assert_fails, changes_for_kustomization,
@@ -21,7 +21,7 @@ fn starts_with_one_commit_on_the_base() {
     let before = repo.work_tree_snapshot();
 
     let (outcome, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert_eq!(outcome, Outcome::New);
+    assert_eq!(outcome, BranchUpdate::New);
     assert_eq!(commit.id, repo.rev_parse(BRANCH));
     assert_eq!(repo.parents(BRANCH), [repo.rev_parse("main")]);
     assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION, OVERLAY]);
@@ -48,7 +48,7 @@ fn prepared_files_can_be_read_before_the_commit() {
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
     let changes = file_changes(&[(OVERLAY, Some("kind: Incident\n")), ("docs/README.md", None)]);
-    let draft = Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT };
+    let draft = CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT };
     let prepared = repository.prepare(&draft).unwrap();
     assert_eq!(&*prepared.files().read(OVERLAY).unwrap(), b"kind: Incident\n");
     assert_eq!(prepared.files().entry("docs").unwrap(), None, "an emptied folder is removed");
@@ -61,12 +61,12 @@ fn does_nothing_when_it_is_proposed_already() {
     let (_, first) = propose(&repo.open(), "main", &sample_changes()).unwrap();
 
     let (outcome, again) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert_eq!((outcome, &again), (Outcome::AlreadyProposed(first.clone()), &first));
+    assert_eq!((outcome, &again), (BranchUpdate::AlreadyProposed(first.clone()), &first));
 
     repo.write("docs/README.md", "the base moved\n");
     repo.commit("elsewhere");
     let (outcome, _) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-    assert_eq!(outcome, Outcome::AlreadyProposed(first.clone()));
+    assert_eq!(outcome, BranchUpdate::AlreadyProposed(first.clone()));
     assert_eq!(repo.rev_parse(BRANCH), first.id);
 
     repo.git(&["merge", "-q", "--squash", BRANCH]);
@@ -74,7 +74,7 @@ fn does_nothing_when_it_is_proposed_already() {
     repo.git(&["branch", "-q", "-D", BRANCH]);
     let (outcome, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
     assert_eq!(commit.id, repo.rev_parse("main"));
-    assert_eq!(outcome, Outcome::AlreadyProposed(commit));
+    assert_eq!(outcome, BranchUpdate::AlreadyProposed(commit));
 }
 
 #[test]
@@ -84,12 +84,12 @@ fn adds_a_commit_to_the_branch_when_the_files_change() {
     let updated = file_changes(&[(KUSTOMIZATION, Some("resources: [cr.yaml]\n"))]);
 
     let (outcome, second) = propose(&repo.open(), "main", &updated).unwrap();
-    assert_eq!(outcome, Outcome::FastForward { tip: first.clone() });
+    assert_eq!(outcome, BranchUpdate::FastForward { tip: first.clone() });
     assert_eq!(repo.parents(BRANCH), [first.id]);
     assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION], "the overlay file is no longer proposed");
 
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert_eq!(outcome, Outcome::AlreadyProposed(second));
+    assert_eq!(outcome, BranchUpdate::AlreadyProposed(second));
     repo.assert_fsck_passes();
 }
 
@@ -101,7 +101,7 @@ fn removes_a_file_that_is_no_longer_proposed() {
     fewer.retain(|path, _| path.as_str() == KUSTOMIZATION);
 
     let (outcome, _) = propose(&repo.open(), "main", &fewer).unwrap();
-    assert!(matches!(outcome, Outcome::FastForward { .. }), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::FastForward { .. }), "{outcome:?}");
     assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION]);
 }
 
@@ -115,12 +115,12 @@ fn merges_the_base_when_it_moved_and_the_files_differ() {
     let updated = changes_for_kustomization("resources:\n  - cr.yaml\n  - more.yaml\n");
 
     let (outcome, merge) = propose(&repo.open(), "main", &updated).unwrap();
-    assert!(matches!(outcome, Outcome::Merge { .. }), "{outcome:?}");
+    assert!(matches!(outcome, BranchUpdate::Merge { .. }), "{outcome:?}");
     assert_eq!(repo.parents(BRANCH), [first.id, base]);
     assert_eq!(changed_paths(&repo, "main", BRANCH), [KUSTOMIZATION, OVERLAY]);
 
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert_eq!(outcome, Outcome::AlreadyProposed(merge.clone()));
+    assert_eq!(outcome, BranchUpdate::AlreadyProposed(merge.clone()));
 
     repo.write(KUSTOMIZATION, "resources: []\n");
     repo.commit("less");
@@ -138,7 +138,7 @@ fn starts_again_when_its_branch_is_merged() {
     let updated = file_changes(&[(OVERLAY, Some("kind: Incident\nstage: more\n"))]);
 
     let (outcome, _) = propose(&repo.open(), "main", &updated).unwrap();
-    assert_eq!(outcome, Outcome::New);
+    assert_eq!(outcome, BranchUpdate::New);
     assert_eq!(repo.parents(BRANCH), [repo.rev_parse("main")]);
 
     repo.git(&["merge-base", "--is-ancestor", &first.id, BRANCH]);
@@ -151,14 +151,14 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
     let clone = repo.clone_to("clone", &[]).with_local_settings();
 
     let (outcome, _) = propose(&clone.open(), "origin/main", &sample_changes()).unwrap();
-    assert_eq!(outcome, Outcome::AlreadyProposed(first.clone()));
+    assert_eq!(outcome, BranchUpdate::AlreadyProposed(first.clone()));
 
     clone.git(&["branch", "-q", BRANCH, &format!("origin/{BRANCH}")]);
 
     let (_, second) = propose(&repo.open(), "main", &file_changes(&[(OVERLAY, Some("two\n"))])).unwrap();
     clone.git(&["fetch", "-q"]);
     let (outcome, _) = propose(&clone.open(), "origin/main", &file_changes(&[(OVERLAY, Some("three\n"))])).unwrap();
-    assert_eq!(outcome, Outcome::FastForward { tip: second.clone() });
+    assert_eq!(outcome, BranchUpdate::FastForward { tip: second.clone() });
     assert_eq!(clone.parents(BRANCH), std::slice::from_ref(&second.id));
 
     clone.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &first.id]);
@@ -169,14 +169,14 @@ fn builds_on_the_remote_branch_if_the_local_one_is_missing_or_behind() {
 
     // An unpushed leeward commit is discarded in favour of the remote branch.
     let (outcome, _) = propose(&clone.open(), "origin/main", &file_changes(&[(OVERLAY, Some("five\n"))])).unwrap();
-    assert_eq!(outcome, Outcome::FastForward { tip: second });
+    assert_eq!(outcome, BranchUpdate::FastForward { tip: second });
 
     clone.git(&["update-ref", &format!("refs/heads/{BRANCH}"), &first.id]);
     clone.commit_on(BRANCH, "docs/README.md", "by a person\n");
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
     assert_fails(
         propose(&clone.open(), "origin/main", &sample_changes()),
-        Kind::Refused,
+        FailureKind::Refused,
         Some(&hint),
         &["have diverged"],
     );
@@ -194,7 +194,7 @@ fn refuses_a_branch_without_a_leeward_commit() {
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
-        Kind::Refused,
+        FailureKind::Refused,
         Some(&hint),
         &["no commit from leeward"],
     );
@@ -206,18 +206,28 @@ fn refuses_conflicting_and_invalid_branch_names() {
     let repo = sample_repo();
     repo.git(&["branch", "leeward"]);
     let hint = Some("git branch -m leeward kept-leeward");
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, hint, &["beside branch `leeward`"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::Refused,
+        hint,
+        &["beside branch `leeward`"],
+    );
 
     repo.git(&["branch", "-m", "leeward", "kept-leeward"]);
     repo.git(&["branch", "leeward/minio-a/protect/deep"]);
     let hint = Some("git branch -m leeward/minio-a/protect/deep kept-leeward-minio-a-protect-deep");
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Refused, hint, &["cannot exist beside"]);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::Refused,
+        hint,
+        &["cannot exist beside"],
+    );
 
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
     for branch in ["main", "leeward/a b/c", "leeward/../x", "leeward/a\n/b", "leeward/a.lock"] {
-        let draft = Draft { base: &base, branch, changes: &sample_changes(), incident: INCIDENT };
-        assert_fails(repository.prepare(&draft).map(drop), Kind::Refused, None, &["not a branch of leeward"]);
+        let draft = CommitRequest { base: &base, branch, changes: &sample_changes(), incident: INCIDENT };
+        assert_fails(repository.prepare(&draft).map(drop), FailureKind::Refused, None, &["not a branch of leeward"]);
     }
 }
 
@@ -225,8 +235,8 @@ fn refuses_conflicting_and_invalid_branch_names() {
 fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
     let repo = sample_repo();
     repo.write("bin/run", "#!/bin/sh\n");
-    std::fs::set_permissions(repo.repo().join("bin/run"), std::fs::Permissions::from_mode(0o755)).unwrap();
-    std::os::unix::fs::symlink("clusters", repo.repo().join("linked")).unwrap();
+    std::fs::set_permissions(repo.path().join("bin/run"), std::fs::Permissions::from_mode(0o755)).unwrap();
+    std::os::unix::fs::symlink("clusters", repo.path().join("linked")).unwrap();
     repo.git(&["add", "-A"]);
     let head = repo.rev_parse("HEAD");
     repo.git(&["update-index", "--add", "--cacheinfo", &format!("160000,{head},sub")]);
@@ -241,7 +251,7 @@ fn keeps_modes_and_refuses_to_write_through_links_and_submodules() {
     ] {
         assert_fails(
             propose(&repo.open(), "main", &file_changes(&[(path, Some("x\n"))])),
-            Kind::Refused,
+            FailureKind::Refused,
             None,
             &[message],
         );
@@ -266,7 +276,7 @@ fn is_not_disturbed_by_attributes_filters_and_hooks() {
     repo.git(&["config", "filter.lfs.required", "true"]);
     for hook in ["pre-commit", "commit-msg", "post-commit", "reference-transaction"] {
         repo.write(&format!(".git/hooks/{hook}"), "#!/bin/sh\nexit 1\n");
-        let path = repo.repo().join(".git/hooks").join(hook);
+        let path = repo.path().join(".git/hooks").join(hook);
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
     }
     propose(&repo.open(), "main", &file_changes(&[("a.yaml", Some("$Id$\n")), ("b.bin", Some("raw\n"))])).unwrap();

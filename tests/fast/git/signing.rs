@@ -3,24 +3,24 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use leeward::failure::Kind;
-use leeward::git::{Draft, Signing};
+use leeward::failure::FailureKind;
+use leeward::git::{CommitRequest, Signing};
 
 use crate::git::fixture::{
     BRANCH, INCIDENT, MESSAGE, TestRepoExt as _, assert_fails, now, propose, sample_changes, sample_repo,
 };
 use crate::support::repo::TestRepo;
-use crate::support::script::script;
+use crate::support::script::write_script;
 
 /// Generates an SSH key, configures the repository to sign with it, and returns the path of the private key.
 fn enable_ssh_signing(repo: &TestRepo) -> PathBuf {
-    let key = repo.top().join("id");
+    let key = repo.temp_dir().join("id");
     let keygen =
         Command::new("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-C", "jane", "-f"]).arg(&key).status();
     assert!(keygen.expect("this test needs ssh-keygen").success());
 
     let public_key = std::fs::read_to_string(key.with_extension("pub")).unwrap();
-    let allowed_signers = repo.top().join("allowed");
+    let allowed_signers = repo.temp_dir().join("allowed");
     std::fs::write(&allowed_signers, format!("jane@example.org {public_key}")).unwrap();
     for (name, value) in [
         ("commit.gpgsign", "true"),
@@ -48,15 +48,15 @@ fn signs_with_an_ssh_key_as_configured() {
     repo.git(&["config", "--unset", "user.signingkey"]);
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
-        Kind::Refused,
+        FailureKind::Refused,
         Some("git config user.signingkey ~/.ssh/id_ed25519.pub"),
         &["`user.signingkey` is not set"],
     );
 
     let public_key = key.with_extension("pub");
     repo.git(&["config", "gpg.ssh.defaultKeyCommand", &format!("cat {}", public_key.display())]);
-    let agent = repo.top().join("ssh-keygen");
-    script(
+    let agent = repo.temp_dir().join("ssh-keygen");
+    write_script(
         &agent,
         &format!(
             "eval $(ssh-agent) >&2\nssh-add -q {}\nssh-keygen \"$@\"\nrc=$?\nssh-agent -k >&2\nexit $rc\n",
@@ -79,7 +79,7 @@ fn signing_flags_override_the_git_settings() {
         let repository = repo.open();
         let base = repository.base(Some("main")).unwrap().commit;
         let changes = sample_changes();
-        let draft = Draft { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT };
+        let draft = CommitRequest { base: &base, branch: BRANCH, changes: &changes, incident: INCIDENT };
         repository.commit(repository.prepare(&draft).unwrap(), MESSAGE, now(), signing).unwrap();
         assert_eq!(repo.git(&["log", "-1", "--format=%G?", BRANCH]), expected);
 
@@ -97,8 +97,8 @@ fn signs_with_gpg() {
     let keygen = Command::new("gpg").env("GNUPGHOME", home.path()).args(args).output().expect("this test needs gpg");
     assert!(keygen.status.success(), "{}", String::from_utf8_lossy(&keygen.stderr));
 
-    let wrapper = repo.top().join("gpg");
-    script(&wrapper, &format!("GNUPGHOME={} exec gpg \"$@\"\n", home.path().display()));
+    let wrapper = repo.temp_dir().join("gpg");
+    write_script(&wrapper, &format!("GNUPGHOME={} exec gpg \"$@\"\n", home.path().display()));
     repo.git(&["config", "gpg.program", wrapper.to_str().unwrap()]);
     repo.git(&["config", "commit.gpgsign", "true"]);
     propose(&repo.open(), "main", &sample_changes()).unwrap();
@@ -108,7 +108,12 @@ fn signs_with_gpg() {
     repo.git(&["branch", "-D", BRANCH]);
     repo.git(&["config", "user.signingkey", "DEADBEEF"]);
     let fragments = ["failed to sign the commit", "gpg failed to sign the data"];
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Outside, Some("--no-sign"), &fragments);
+    assert_fails(
+        propose(&repo.open(), "main", &sample_changes()),
+        FailureKind::External,
+        Some("--no-sign"),
+        &fragments,
+    );
     assert!(!repo.has_branch(BRANCH));
 
     drop(Command::new("gpgconf").env("GNUPGHOME", home.path()).args(["--kill", "all"]).output());
@@ -118,24 +123,24 @@ fn signs_with_gpg() {
 fn a_signing_failure_is_reported_and_creates_no_branch() {
     let repo = sample_repo();
     repo.git(&["config", "commit.gpgsign", "true"]);
-    let gpg = repo.top().join("gpg");
-    script(&gpg, "echo 'the card is not in' >&2\nexit 2\n");
+    let gpg = repo.temp_dir().join("gpg");
+    write_script(&gpg, "echo 'the card is not in' >&2\nexit 2\n");
     repo.git(&["config", "gpg.program", gpg.to_str().unwrap()]);
     let hint = Some("--no-sign");
     assert_fails(
         propose(&repo.open(), "main", &sample_changes()),
-        Kind::Outside,
+        FailureKind::External,
         hint,
         &["gpg failed to sign the data"],
     );
 
     repo.git(&["config", "gpg.program", "/nonexistent/gpg"]);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Outside, hint, &["/nonexistent/gpg"]);
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::External, hint, &["/nonexistent/gpg"]);
 
     repo.git(&["config", "gpg.format", "pgp"]);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Outside, hint, &["pgp"]);
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::External, hint, &["pgp"]);
 
     repo.git(&["config", "commit.gpgsign", "perhaps"]);
-    assert_fails(propose(&repo.open(), "main", &sample_changes()), Kind::Outside, None, &["`commit.gpgsign`"]);
+    assert_fails(propose(&repo.open(), "main", &sample_changes()), FailureKind::External, None, &["`commit.gpgsign`"]);
     assert!(!repo.has_branch(BRANCH));
 }

@@ -13,7 +13,7 @@ use crate::support::repo::{Run, TestRepo};
 /// Creates a repository with regular files, an executable, a symbolic link and a submodule.
 fn repo_with_every_entry_type() -> TestRepo {
     let repo = sample_repo();
-    std::os::unix::fs::symlink("cr.yaml", repo.repo().join("clusters/prod/link.yaml")).unwrap();
+    std::os::unix::fs::symlink("cr.yaml", repo.path().join("clusters/prod/link.yaml")).unwrap();
     repo.write("bin/run", "#!/bin/sh\n");
     repo.git(&["add", "-A"]);
     repo.git(&["update-index", "--chmod=+x", "bin/run"]);
@@ -72,7 +72,7 @@ fn a_missing_or_corrupt_object_is_an_error_not_an_absent_file() {
     let repo = repo_with_every_entry_type();
     let object_path = |revision: &str| {
         let id = repo.rev_parse(revision);
-        repo.repo().join(".git/objects").join(&id[..2]).join(&id[2..])
+        repo.path().join(".git/objects").join(&id[..2]).join(&id[2..])
     };
     std::fs::remove_file(object_path("main:docs")).unwrap();
     std::fs::remove_file(object_path("main:clusters/prod/cr.yaml")).unwrap();
@@ -94,7 +94,7 @@ fn a_file_whose_name_is_not_utf8_can_be_read_by_its_listed_name() {
     let script = "blob=$(git hash-object -w docs/README.md); \
          tree=$(printf '100644 blob %s\\t\\344.txt\\0' $blob | git mktree -z); \
          git update-ref refs/heads/odd $(git commit-tree $tree -m odd)";
-    Run::of(repo.command_in_repo("sh").args(["-ec", script])).success();
+    Run::from_command(repo.command_in_repo("sh").args(["-ec", script])).success();
     let repository = repo.open();
     let tree = repository.tree(&repository.base(Some("odd")).unwrap().commit).unwrap();
     let (path, _) = tree.walk().unwrap().remove(0);
@@ -128,7 +128,7 @@ fn walks_20_000_files_quickly() {
         let body = format!("kind: ConfigMap\nmetadata: {{name: cm-{n}}}\n");
         write!(stream, "M 644 inline {path}\ndata {}\n{body}\n", body.len()).unwrap();
     }
-    git::run_with_input(&repo.repo(), &["fast-import", "--quiet"], stream.as_bytes());
+    git::run_with_input(&repo.path(), &["fast-import", "--quiet"], stream.as_bytes());
     let repository = repo.open();
     let base = repository.base(None).unwrap().commit;
 

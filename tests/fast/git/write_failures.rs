@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use leeward::git::Outcome;
+use leeward::git::BranchUpdate;
 
 use crate::git::child_process::{PROPOSE_TEST, child_command, propose_command, run_child};
 use crate::git::fixture::{BRANCH, TestRepoExt as _, propose, sample_changes, sample_repo};
@@ -34,7 +34,7 @@ fn assert_write_fails(child: &mut Command, expected: &str) {
 fn reports_a_read_only_repository() {
     let repo = sample_repo();
     let branches = repo.git(&["for-each-ref"]);
-    let temp_dir = repo.top();
+    let temp_dir = repo.temp_dir();
     let is_root = std::fs::metadata(temp_dir).unwrap().uid() == 0;
 
     let mut child = if is_root {
@@ -45,18 +45,18 @@ fn reports_a_read_only_repository() {
         run_shell(temp_dir, "chown -R 65534:65534 repo && chmod 755 . test-binary");
 
         let setpriv = ["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
-        child_command(&setpriv, &binary, PROPOSE_TEST, &repo.repo())
+        child_command(&setpriv, &binary, PROPOSE_TEST, &repo.path())
     } else {
-        propose_command(&[], &repo.repo())
+        propose_command(&[], &repo.path())
     };
 
-    run_shell(&repo.repo(), "find .git/objects -type d -exec chmod a-w {} +");
+    run_shell(&repo.path(), "find .git/objects -type d -exec chmod a-w {} +");
     assert_write_fails(&mut child, "failed to write the object of `clusters/prod/");
 
-    run_shell(&repo.repo(), "find .git/objects -type d -exec chmod u+w {} + && chmod a-w .git/refs/heads");
+    run_shell(&repo.path(), "find .git/objects -type d -exec chmod u+w {} + && chmod a-w .git/refs/heads");
     assert_write_fails(&mut child, &format!("failed to move branch `{BRANCH}`"));
 
-    run_shell(&repo.repo(), "chmod u+w .git/refs/heads");
+    run_shell(&repo.path(), "chmod u+w .git/refs/heads");
     if is_root {
         run_shell(temp_dir, "chown -R 0:0 repo");
     }
@@ -69,7 +69,7 @@ fn reports_a_read_only_repository() {
 fn reports_an_exceeded_file_size_limit() {
     let repo = sample_repo();
     let branches = repo.git(&["for-each-ref"]);
-    let mut child = propose_command(&["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"], &repo.repo());
+    let mut child = propose_command(&["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"], &repo.path());
     assert_write_fails(&mut child, "failed to write the object of `clusters/prod/");
     assert_unchanged(&repo, &branches);
 
@@ -80,7 +80,7 @@ fn reports_an_exceeded_file_size_limit() {
 #[ignore = "needs root, to mount a tmpfs"]
 fn reports_a_full_disk() {
     let repo = sample_repo();
-    let mount = repo.top().join("small");
+    let mount = repo.temp_dir().join("small");
     std::fs::create_dir(&mount).unwrap();
     let trial = Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "tmpfs"]).arg(&mount).output();
     assert!(trial.is_ok_and(|output| output.status.success()), "this test needs permission to mount a tmpfs");
@@ -90,7 +90,7 @@ fn reports_a_full_disk() {
         "mount -t tmpfs -o size=4m tmpfs {0} && cp -a {1} {0}/repo && (cat /dev/zero > {0}/fill || true) 2>&- ; \
          {{ \"$@\"; }} 2>&1 | cat; rm {0}/fill; cp -a {0}/repo {0}.after",
         mount.display(),
-        repo.repo().display()
+        repo.path().display()
     );
     let mut child = propose_command(&["unshare", "-m", "sh", "-c", &line, "sh"], &mount.join("repo"));
     assert_write_fails(&mut child, "No space left on device");
@@ -112,7 +112,7 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
     while round < 20 || (killed == 0 && round < 60) {
         let repo = sample_repo();
         let before = repo.work_tree_snapshot();
-        let mut child = propose_command(&[], &repo.repo()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let mut child = propose_command(&[], &repo.path()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
         let delay_micros = if round < 20 { 2_000 + 700 * round } else { 50 * (60 - round) };
         std::thread::sleep(Duration::from_micros(delay_micros));
         round += 1;
@@ -121,13 +121,13 @@ fn the_next_run_makes_the_same_commit_after_a_kill() {
         assert_eq!(before, repo.work_tree_snapshot());
         repo.assert_fsck_passes();
 
-        let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+        let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
         if lock.exists() {
             locked += 1;
             std::fs::remove_file(&lock).unwrap();
         }
         let (outcome, commit) = propose(&repo.open(), "main", &sample_changes()).unwrap();
-        assert!(matches!(outcome, Outcome::New | Outcome::AlreadyProposed(_)), "{outcome:?}");
+        assert!(matches!(outcome, BranchUpdate::New | BranchUpdate::AlreadyProposed(_)), "{outcome:?}");
         assert_eq!(commit.id.as_str(), expected.id.as_str());
         assert_eq!(repo.rev_parse(BRANCH).as_str(), expected.id.as_str());
         repo.assert_fsck_passes();

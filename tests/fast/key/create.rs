@@ -46,13 +46,13 @@ fn repo_with_minio(mut first_error: Option<Response>) -> (TestRepo, FakeS3) {
 }
 
 fn key_file(repo: &TestRepo) -> PathBuf {
-    repo.top().join("new.env")
+    repo.temp_dir().join("new.env")
 }
 
 /// Runs `key` as an administrator.
 fn run_key(repo: &TestRepo, flags: &[&str]) -> Run {
     let command = ["key", "--credentials", "../new.env", "--storage", "minio-a"];
-    repo.leeward_with(&[&command, flags].concat(), &ADMIN_VARIABLES)
+    repo.leeward_with_env(&[&command, flags].concat(), &ADMIN_VARIABLES)
 }
 
 fn key_file_value(repo: &TestRepo, name: &str) -> String {
@@ -92,7 +92,7 @@ fn a_key_is_created_once_and_tested_on_each_run() {
     assert_eq!(storage.count_requests(starts_with(CREATE_KEY)), 1);
 
     // Neither the new key nor the admin credentials appear in the output or the repository.
-    let files: Vec<u8> = files_below(&repo.repo()).into_values().flatten().collect();
+    let files: Vec<u8> = files_below(&repo.path()).into_values().flatten().collect();
     let everything_else = format!("{run:?}{again:?}{}", String::from_utf8_lossy(&files));
     assert!(
         !keys.iter().any(|key| everything_else.contains(key)) && !everything_else.contains("sesame"),
@@ -132,7 +132,7 @@ fn a_rerun_completes_an_interrupted_run() {
 #[test]
 fn the_suggested_rerun_declares_that_it_writes_to_the_storage() {
     let (repo, storage) = repo_with_minio(Some(Response::new(503, "{\"Code\":\"SlowDown\"}")));
-    let admin_file = repo.top().join("admin.env");
+    let admin_file = repo.temp_dir().join("admin.env");
     std::fs::write(&admin_file, KEY_FILE).unwrap();
     let cli = Cli::try_parse_from([
         "leeward",
@@ -172,13 +172,13 @@ fn no_file_remains_if_the_key_was_not_created() {
 fn a_key_file_in_the_work_tree_must_be_ignored_by_git() {
     let (repo, _) = repo_with_minio(None);
     let file_in_repo = ["key", "--credentials", "new.env", "--storage", "minio-a"];
-    let run = repo.leeward_with(&file_in_repo, &ADMIN_VARIABLES);
+    let run = repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES);
     let hint = format!("hint: --credentials {}\n", key_file(&repo).display());
     assert!(run.code == 3 && run.stderr.ends_with(&hint), "{run:?}");
-    assert!(!repo.repo().join("new.env").exists());
+    assert!(!repo.path().join("new.env").exists());
 
     repo.write(".gitignore", "*.env\n");
-    assert_eq!(repo.leeward_with(&file_in_repo, &ADMIN_VARIABLES).code, 0);
+    assert_eq!(repo.leeward_with_env(&file_in_repo, &ADMIN_VARIABLES).code, 0);
 
     let run = repo.leeward(&["key", "--credentials", "other.env", "--storage", "minio-a"]);
     assert!(run.code == 3 && run.stderr.ends_with("hint: --admin-credentials FILE\n"), "{run:?}");
@@ -229,7 +229,7 @@ fn an_older_minio_gets_the_policy_that_it_needs() {
     });
     let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
     let target = ["--to", "minio-b", "--endpoint", &storage.endpoint(), "--bucket", "dr"];
-    let run = repo.leeward_with(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
+    let run = repo.leeward_with_env(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
     assert!(run.code == 0 && run.stdout.starts_with("Made a key"), "{run:?}");
 }
 
@@ -249,7 +249,7 @@ fn a_new_storage_gets_its_bucket() {
     });
     let repo = repo_with_storages(&json!({"minio-a": storage_spec(&dead_endpoint(), "a")}));
     let target = ["--to", "minio-b", "--endpoint", &storage.endpoint(), "--bucket", "dr", "--prefix", "pxc"];
-    let run = repo.leeward_with(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
+    let run = repo.leeward_with_env(&[&["key", "--credentials", "../b.env"][..], &target].concat(), &ADMIN_VARIABLES);
     assert!(
         run.code == 0
             && run.stdout.starts_with("Made a key and wrote it to ../b.env. It works on minio-b, in 1 folder\n"),

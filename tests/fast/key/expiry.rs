@@ -14,7 +14,7 @@ fn status_warns_about_an_expiring_key_before_and_after_cleanup() {
         repo.git(&["branch", "-q", "-d", branch]);
     };
     let output_at = |args: &[&str], now: &str| {
-        let run = repo.leeward_with(args, &[("LEEWARD_NOW", now)]);
+        let run = repo.leeward_with_env(args, &[("LEEWARD_NOW", now)]);
         one_line(&run.stdout)
     };
     propose_and_merge(&[&rotate[..], &["2027-03-01"]].concat(), "leeward/minio-a-1122/protect");

@@ -125,7 +125,8 @@ impl Rotation {
         let kubeconfig = self.api.kubeconfig_path();
         let command =
             ["key", "--credentials", "../new.env", "--storage", "minio-a", "--revoke", "--details", "--kubeconfig"];
-        let run = self.repo.leeward_with(&[&command[..], &[kubeconfig.to_str().unwrap()]].concat(), &ADMIN_VARIABLES);
+        let run =
+            self.repo.leeward_with_env(&[&command[..], &[kubeconfig.to_str().unwrap()]].concat(), &ADMIN_VARIABLES);
         assert!(!format!("{run:?}").contains("sesame"), "{run:?}");
 
         run
@@ -212,12 +213,13 @@ fn the_old_key_is_read_from_its_secret_only_with_read_secrets() {
     for (file, flags) in
         [("../a.env", &[][..]), ("../b.env", &["--read-secrets", "--kubeconfig", kubeconfig.to_str().unwrap()])]
     {
-        let run = rotation
-            .repo
-            .leeward_with(&[&["key", "--credentials", file, "--storage", "minio-a"], flags].concat(), &ADMIN_VARIABLES);
+        let run = rotation.repo.leeward_with_env(
+            &[&["key", "--credentials", file, "--storage", "minio-a"], flags].concat(),
+            &ADMIN_VARIABLES,
+        );
         assert_eq!((run.code, run.stderr.as_str()), (0, ""), "{run:?}");
 
-        let text = std::fs::read_to_string(rotation.repo.repo().join(file)).unwrap();
+        let text = std::fs::read_to_string(rotation.repo.path().join(file)).unwrap();
         assert_eq!(text.contains("\nOLD_ACCESS_KEY_ID=sesame-old\n"), !flags.is_empty(), "{file}");
         assert_eq!(run.stdout.contains("--revoke needs the old access key"), flags.is_empty(), "{run:?}");
     }
@@ -229,7 +231,7 @@ fn the_old_key_is_added_to_an_existing_file_while_a_secret_has_it() {
 
     for (stored, added) in [(OLD_KEY_BASE64, "\nOLD_ACCESS_KEY_ID=sesame-old\n"), (NEW_KEY_BASE64, "")] {
         let rotation = Rotation::with_secret(Response::json(200, &secret(stored, "2026-11-22T08:00:00Z")));
-        let file = rotation.repo.top().join("new.env");
+        let file = rotation.repo.temp_dir().join("new.env");
         std::fs::write(&file, new_key).unwrap();
         let kubeconfig = rotation.api.kubeconfig_path();
         let command = [
@@ -319,7 +321,7 @@ fn a_named_site_is_checked_even_if_git_does_not_show_it() {
     let kubeconfig = rotation.api.kubeconfig_path();
 
     let command = ["key", "--credentials", "../new.env", "--storage", "minio-a", "--revoke", "--context", "here,us"];
-    let run = rotation.repo.leeward_with(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
+    let run = rotation.repo.leeward_with_env(&command, &[("KUBECONFIG", kubeconfig.to_str().unwrap())]);
     assert!(run.code == 3 && run.stderr.contains("still has the old key in context `us`"), "{run:?}");
 }
 

@@ -122,13 +122,13 @@ impl SitesWithSecrets {
     }
 
     fn write_key(&self, content: &[u8]) {
-        std::fs::write(self.repo.top().join("new key.env"), content).unwrap();
+        std::fs::write(self.repo.temp_dir().join("new key.env"), content).unwrap();
     }
 
     /// Appends lines to a folder's kustomization, which ends with `resources` at first.
     fn append(&self, folder: &str, lines: &str) {
         let file = format!("{folder}/kustomization.yaml");
-        let old = std::fs::read_to_string(self.repo.repo().join(&file));
+        let old = std::fs::read_to_string(self.repo.path().join(&file));
         self.repo.write(&file, &format!("{}{lines}\n", old.as_deref().unwrap_or("namespace: shop\nresources:\n")));
     }
 

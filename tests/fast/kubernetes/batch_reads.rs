@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use leeward::kubernetes::{How, Wanted};
-use leeward::model::live::{Absence, Reading, Reason, Scope};
+use leeward::kubernetes::{ReadDetail, ReadRequest};
+use leeward::model::live::{Absence, ErrorReason, ReadResult, ResourceScope};
 use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
@@ -41,18 +41,18 @@ fn object_routes(names: &[String]) -> Vec<Route> {
 }
 
 /// Returns the result for each name, and the number of requests that read a single config map.
-fn read_config_maps(routes: Vec<Route>, names: &[String]) -> (BTreeMap<String, Reading>, usize) {
+fn read_config_maps(routes: Vec<Route>, names: &[String]) -> (BTreeMap<String, ReadResult>, usize) {
     let api = healthy_api_with(routes);
-    let requests: Vec<Wanted> =
-        names.iter().map(|name| read_request(&object_id("", "ConfigMap", name), How::Whole)).collect();
+    let requests: Vec<ReadRequest> =
+        names.iter().map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole)).collect();
 
     let results = api.client().read(&requests).into_iter().map(|(id, result)| (id.name, result)).collect();
     let reads_by_name = api.sorted_requests().iter().filter(|line| line.contains("/configmaps/")).count();
     (results, reads_by_name)
 }
 
-fn all_found(names: &[String]) -> BTreeMap<String, Reading> {
-    names.iter().map(|name| (name.clone(), Reading::Found(config_map(name)))).collect()
+fn all_found(names: &[String]) -> BTreeMap<String, ReadResult> {
+    names.iter().map(|name| (name.clone(), ReadResult::Found(config_map(name)))).collect()
 }
 
 fn route(url: &str, response: Response) -> Route {
@@ -136,19 +136,19 @@ fn after_a_failed_list_each_object_gets_its_own_result() {
         for (index, name) in names.iter().enumerate() {
             let missing = failure_with_details(404, "NotFound", "x", json!({"name": name, "kind": "configmaps"}));
             let (response, exists) = match index % 4 {
-                0 => (truncated_body(), Err(Reason::Unreachable)),
+                0 => (truncated_body(), Err(ErrorReason::Unreachable)),
                 1 => (missing, Ok(false)),
-                2 => (failure(403, "Forbidden", "no"), Err(Reason::Forbidden)),
+                2 => (failure(403, "Forbidden", "no"), Err(ErrorReason::Forbidden)),
                 _ => (Response::json(200, &config_map(name)), Ok(true)),
             };
             routes.push((format!("{CONFIG_MAPS_PATH}/{name}"), response));
             expected.insert(name.clone(), exists);
         }
-        let exists = |result: Reading| match result {
-            Reading::Found(_) => Ok(true),
-            Reading::Absent(Absence::Object) => Ok(false),
-            Reading::Absent(other) => panic!("{other:?}"),
-            Reading::Unread(error) => Err(error.reason),
+        let exists = |result: ReadResult| match result {
+            ReadResult::Found(_) => Ok(true),
+            ReadResult::Absent(Absence::Object) => Ok(false),
+            ReadResult::Absent(other) => panic!("{other:?}"),
+            ReadResult::Unread(error) => Err(error.reason),
         };
         let (results, _) = read_config_maps(routes, &names);
         let actual: BTreeMap<_, _> = results.into_iter().map(|(name, result)| (name, exists(result))).collect();
@@ -162,14 +162,14 @@ fn an_empty_list_alone_does_not_prove_absence() {
     let routes = || vec![route(FIRST_PAGE, list_page(&[], &json!({}))), route(NAMESPACE_PATH, namespace_not_found())];
     let (results, _) = read_config_maps(routes(), &names);
     let is_inconclusive =
-        |result: &Reading| matches!(result, Reading::Unread(error) if error.reason == Reason::CannotTell);
+        |result: &ReadResult| matches!(result, ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell);
     assert!(results.values().all(is_inconclusive), "{results:?}");
 
     let missing =
         |name: &String| failure_with_details(404, "NotFound", "x", json!({"name": name, "kind": "configmaps"}));
     let missing = names.iter().map(|name| (format!("{CONFIG_MAPS_PATH}/{name}"), missing(name)));
     let (results, reads_by_name) = read_config_maps(routes().into_iter().chain(missing).collect(), &names);
-    assert!(results.values().all(|result| *result == Reading::Absent(Absence::Namespace)), "{results:?}");
+    assert!(results.values().all(|result| *result == ReadResult::Absent(Absence::Namespace)), "{results:?}");
     assert_eq!(reads_by_name, 16);
 }
 
@@ -196,9 +196,10 @@ fn objects_in_many_namespaces_are_read_with_one_list() {
     });
     let api =
         healthy_api_with([("/apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500", Response::json(200, &list))]);
-    let requests: Vec<Wanted> = names.iter().map(|name| read_request(&id_in_namespace(name), How::Whole)).collect();
-    let expected: BTreeMap<ObjectId, Reading> =
-        names.iter().map(|name| (id_in_namespace(name), Reading::Found(object(name)))).collect();
+    let requests: Vec<ReadRequest> =
+        names.iter().map(|name| read_request(&id_in_namespace(name), ReadDetail::Whole)).collect();
+    let expected: BTreeMap<ObjectId, ReadResult> =
+        names.iter().map(|name| (id_in_namespace(name), ReadResult::Found(object(name)))).collect();
     assert_eq!(api.client().read(&requests), expected);
     assert_eq!(api.sorted_requests(), ["GET /apis/pxc.percona.com/v1/perconaxtradbclusters?limit=500"]);
 }
@@ -207,12 +208,13 @@ fn objects_in_many_namespaces_are_read_with_one_list() {
 fn secrets_and_metadata_are_never_listed() {
     let names = numbered_names(60);
     for (kind, plural, depth) in [
-        ("Secret", "secrets", How::Whole),
-        ("Secret", "secrets", How::MetadataOnly),
-        ("ConfigMap", "configmaps", How::MetadataOnly),
+        ("Secret", "secrets", ReadDetail::Whole),
+        ("Secret", "secrets", ReadDetail::MetadataOnly),
+        ("ConfigMap", "configmaps", ReadDetail::MetadataOnly),
     ] {
         let api = healthy_api();
-        let requests: Vec<Wanted> = names.iter().map(|name| read_request(&object_id("", kind, name), depth)).collect();
+        let requests: Vec<ReadRequest> =
+            names.iter().map(|name| read_request(&object_id("", kind, name), depth)).collect();
         api.client().read(&requests);
 
         let is_named = |line: &String| line.starts_with(&format!("GET /api/v1/namespaces/pxc/{plural}/"));
@@ -239,24 +241,27 @@ fn discovery_corrects_a_wrong_built_in_scope() {
         ("/apis/pxc.percona.com/v1", Response::json(200, &kinds)),
     ]);
     let client = api.client();
-    let scope = |scopes: BTreeMap<ObjectId, Option<Scope>>| scopes[&pxc_id()];
-    assert_eq!(scope(client.scopes(&[pxc_id()])), Some(Scope::Namespaced));
-    assert_eq!(client.read(&[read_request(&pxc_id(), How::Whole)]), [(pxc_id(), Reading::Found(object))].into());
-    assert_eq!(scope(client.scopes_so_far(&[pxc_id()])), Some(Scope::Cluster));
+    let scope = |scopes: BTreeMap<ObjectId, Option<ResourceScope>>| scopes[&pxc_id()];
+    assert_eq!(scope(client.scopes(&[pxc_id()])), Some(ResourceScope::Namespaced));
+    assert_eq!(
+        client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
+        [(pxc_id(), ReadResult::Found(object))].into()
+    );
+    assert_eq!(scope(client.cached_scopes(&[pxc_id()])), Some(ResourceScope::Cluster));
 
     let expected = [format!("GET {PXC_PATH}"), "GET /apis/pxc.percona.com/v1".to_owned(), format!("GET {path}")];
-    assert_eq!(api.asked(), expected);
+    assert_eq!(api.request_lines(), expected);
 }
 
 #[test]
 fn each_kind_is_batched_separately() {
     let names = numbered_names(16);
     let api = healthy_api_with([(FIRST_PAGE, list_page(&names, &json!({})))]);
-    let mut requests: Vec<Wanted> =
-        names.iter().map(|name| read_request(&object_id("", "ConfigMap", name), How::Whole)).collect();
-    requests.push(read_request(&pxc_id(), How::Whole));
+    let mut requests: Vec<ReadRequest> =
+        names.iter().map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole)).collect();
+    requests.push(read_request(&pxc_id(), ReadDetail::Whole));
     let results = api.client().read(&requests);
     assert_eq!(results.len(), 17);
-    assert!(results.values().all(|result| matches!(result, Reading::Found(_))), "{results:?}");
+    assert!(results.values().all(|result| matches!(result, ReadResult::Found(_))), "{results:?}");
     assert_eq!(api.sorted_requests(), [format!("GET {FIRST_PAGE}"), format!("GET {PXC_PATH}")]);
 }

@@ -3,8 +3,8 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::kubernetes::{Access, Cluster, How};
-use leeward::model::live::{Absence, Reading, Reason, Trouble};
+use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail};
+use leeward::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use serde_json::json;
 
 use super::fixtures::{
@@ -20,7 +20,7 @@ const HINT: &str = "`server` and `proxy-url` of the cluster in the kubeconfig";
 /// A broken response, and the error that the client should report for it.
 struct BrokenResponse {
     response: Response,
-    reason: Reason,
+    reason: ErrorReason,
     message: String,
 }
 
@@ -33,15 +33,15 @@ fn broken_responses() -> Vec<BrokenResponse> {
 
     let not_http = Response::Raw(b"SSH-2.0-OpenSSH_9.6\r\n".to_vec());
     for response in [truncated_headers(), truncated_body(), Response::Disconnect, not_http] {
-        add(response, Reason::Unreachable, "the connection to `SERVER` broke before the answer was complete");
+        add(response, ErrorReason::Unreachable, "the connection to `SERVER` broke before the answer was complete");
     }
 
     for response in [Response::Stall, Response::json(200, &object).trickle(Duration::from_millis(200))] {
-        add(response, Reason::TimedOut, "`SERVER` did not answer completely within 3 s");
+        add(response, ErrorReason::TimedOut, "`SERVER` did not answer completely within 3 s");
     }
 
     for body in ["", "{", &object[..40], &object.repeat(2)] {
-        add(Response::json(200, body), Reason::CannotTell, "the answer is not a complete JSON object");
+        add(Response::json(200, body), ErrorReason::CannotTell, "the answer is not a complete JSON object");
     }
 
     for (response, description) in [
@@ -54,11 +54,11 @@ fn broken_responses() -> Vec<BrokenResponse> {
         (Response::new(200, object.as_str()), "(200) has no media type"),
         (Response::json(204, ""), "(204) is `application/json`"),
     ] {
-        add(response, Reason::CannotTell, &format!("the answer {description}, so it is not from an API server"));
+        add(response, ErrorReason::CannotTell, &format!("the answer {description}, so it is not from an API server"));
     }
 
-    add(Response::Endless, Reason::CannotTell, "the answer is larger than 64 MiB");
-    add(html_page(401), Reason::Unauthorized, "the token or certificate is missing, wrong or expired");
+    add(Response::Endless, ErrorReason::CannotTell, "the answer is larger than 64 MiB");
+    add(html_page(401), ErrorReason::Unauthorized, "the token or certificate is missing, wrong or expired");
     cases
 }
 
@@ -78,8 +78,10 @@ fn a_broken_object_or_discovery_response_is_an_error() {
         for_each_broken_response(|case| {
             let api = healthy_api_with([(path, case.response)]);
 
-            let Reading::Unread(error) = api.read(&id, How::Whole) else { panic!("{path}: expected {}", case.message) };
-            assert_eq!((error.reason, api.mask_url(&error.fact)), (case.reason, case.message), "{path}");
+            let ReadResult::Unread(error) = api.read(&id, ReadDetail::Whole) else {
+                panic!("{path}: expected {}", case.message)
+            };
+            assert_eq!((error.reason, api.mask_url(&error.message)), (case.reason, case.message), "{path}");
         });
     }
 }
@@ -88,7 +90,7 @@ fn a_broken_object_or_discovery_response_is_an_error() {
 fn a_broken_namespace_response_reports_only_the_object_as_absent() {
     for_each_broken_response(|case| {
         let api = healthy_api_with([(PXC_PATH, object_not_found(PXC_PATH)), (NAMESPACE_PATH, case.response)]);
-        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Absent(Absence::Object), "{}", case.message);
+        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Absent(Absence::Object), "{}", case.message);
     });
 }
 
@@ -120,8 +122,9 @@ fn a_404_that_does_not_name_the_object_does_not_prove_absence() {
         ("status of another", Response::json(404, &other_name), other_object, None),
     ] {
         let api = healthy_api_with([(PXC_PATH, response)]);
-        let expected = Trouble { reason: Reason::CannotTell, fact: message.to_owned(), hint: hint.map(Into::into) };
-        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(expected), "{name}");
+        let expected =
+            RequestError { reason: ErrorReason::CannotTell, message: message.to_owned(), hint: hint.map(Into::into) };
+        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(expected), "{name}");
     }
 }
 
@@ -151,11 +154,13 @@ fn a_response_with_another_object_is_an_error() {
     ] {
         let api = healthy_api_with([(PXC_PATH, Response::json(200, &object))]);
         let message = "the answer is another object than the requested one";
-        let expected = Reading::Unread(Trouble::new(Reason::CannotTell, message));
-        assert_eq!(api.read(&pxc_id(), How::Whole), expected, "{object}");
+        let expected = ReadResult::Unread(RequestError::new(ErrorReason::CannotTell, message));
+        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), expected, "{object}");
     }
     let api = healthy_api_with([(PXC_PATH, Response::json(200, &status))]);
-    assert!(matches!(api.read(&pxc_id(), How::Whole), Reading::Unread(error) if error.reason == Reason::CannotTell));
+    assert!(
+        matches!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell)
+    );
 }
 
 #[test]
@@ -169,7 +174,7 @@ fn a_missing_object_namespace_and_kind_are_distinguished() {
         ),
         ("namespace at once", healthy_api_with([(PXC_PATH, namespace_not_found())]), Absence::Namespace),
     ] {
-        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Absent(expected), "{name}");
+        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Absent(expected), "{name}");
     }
 
     // After a plain 404, the client uses discovery even for a kind that it knows.
@@ -182,7 +187,7 @@ fn a_missing_object_namespace_and_kind_are_distinguished() {
             ("kind is missing", resource_list(&format!("{group}/v1"), &[]), served_groups()),
         ] {
             let api = healthy_api_with([(path, page_not_found()), (&discovery_path, resources), ("/apis", groups)]);
-            assert_eq!(api.read(&id, How::Whole), Reading::Absent(Absence::Kind), "{group}: {name}");
+            assert_eq!(api.read(&id, ReadDetail::Whole), ReadResult::Absent(Absence::Kind), "{group}: {name}");
         }
     }
 }
@@ -204,9 +209,9 @@ fn a_version_is_absent_only_if_the_group_list_confirms_it() {
                 (discovery_path, page_not_found()),
                 ("/apis", groups.clone()),
             ]);
-            let result = api.read(&id, How::Whole);
+            let result = api.read(&id, ReadDetail::Whole);
             assert!(
-                matches!(&result, Reading::Unread(error) if error.reason != Reason::NotAsked),
+                matches!(&result, ReadResult::Unread(error) if error.reason != ErrorReason::NotAsked),
                 "{name}: {result:?}"
             );
         }
@@ -218,23 +223,23 @@ fn the_deadline_keeps_finished_reads_and_stops_new_ones() {
     let api = healthy_api_with([("/api/v1/namespaces/pxc/configmaps/slow", Response::Stall)]);
     let slow = object_id("", "ConfigMap", "slow");
     let deadline = Duration::from_secs(1);
-    let mut client = Cluster::connect(&Access { deadline, ..api.client_options() }).unwrap();
+    let mut client = KubeClient::connect(&KubeOptions { deadline, ..api.client_options() }).unwrap();
     let started = Instant::now();
-    let results = client.read(&[read_request(&slow, How::Whole), read_request(&pxc_id(), How::Whole)]);
+    let results = client.read(&[read_request(&slow, ReadDetail::Whole), read_request(&pxc_id(), ReadDetail::Whole)]);
     assert!(started.elapsed() < Duration::from_secs(5));
 
     let message = "it was not read within the time limit for all reads, 1 s";
-    let timed_out = Trouble::new(Reason::TimedOut, message).hint("--timeout 2");
+    let timed_out = RequestError::new(ErrorReason::TimedOut, message).hint("--timeout 2");
     assert_eq!(
         results,
-        [(slow.clone(), Reading::Unread(timed_out.clone())), (pxc_id(), Reading::Found(pxc_object()))].into()
+        [(slow.clone(), ReadResult::Unread(timed_out.clone())), (pxc_id(), ReadResult::Found(pxc_object()))].into()
     );
 
-    let request_count = client.requests();
-    assert_eq!(client.read(&[read_request(&slow, How::Whole)]), [(slow, Reading::Unread(timed_out))].into());
-    assert_eq!(client.requests(), request_count, "no request is sent after the deadline");
+    let request_count = client.request_count();
+    assert_eq!(client.read(&[read_request(&slow, ReadDetail::Whole)]), [(slow, ReadResult::Unread(timed_out))].into());
+    assert_eq!(client.request_count(), request_count, "no request is sent after the deadline");
 
-    client.start_over();
-    let again = client.read(&[read_request(&pxc_id(), How::Whole)]);
-    assert_eq!(again, [(pxc_id(), Reading::Found(pxc_object()))].into(), "the time begins again");
+    client.restart_deadline();
+    let again = client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]);
+    assert_eq!(again, [(pxc_id(), ReadResult::Found(pxc_object()))].into(), "the time begins again");
 }

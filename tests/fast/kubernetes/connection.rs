@@ -4,9 +4,9 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use leeward::failure::{Kind, hint_of, kind_of};
-use leeward::kubernetes::{Access, Cluster, How};
-use leeward::model::live::{Reading, Reason, Trouble};
+use leeward::failure::{FailureKind, hint_of, kind_of};
+use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail};
+use leeward::model::live::{ErrorReason, ReadResult, RequestError};
 use tempfile::TempDir;
 
 use super::fixtures::{healthy_api, object_id, pxc_id, pxc_object, read_request};
@@ -15,18 +15,18 @@ use crate::support::kube_api::responses::page_not_found;
 use crate::support::kube_api::{FakeKubeApi, kubeconfig_for};
 
 /// Writes a kubeconfig and returns the [`connection_error`] that it causes.
-fn error_for_kubeconfig(folder: &Path, text: &str, context: Option<&str>) -> (Kind, String, Option<String>) {
+fn error_for_kubeconfig(folder: &Path, text: &str, context: Option<&str>) -> (FailureKind, String, Option<String>) {
     let path = folder.join("kubeconfig");
     std::fs::write(&path, text).unwrap();
     connection_error(
         folder,
-        &Access { kubeconfig: Some(path), context: context.map(str::to_owned), ..Access::default() },
+        &KubeOptions { kubeconfig: Some(path), context: context.map(str::to_owned), ..KubeOptions::default() },
     )
 }
 
 /// Returns the kind, message and hint of a failure to connect, with the folder replaced by `DIR`.
-fn connection_error(folder: &Path, options: &Access) -> (Kind, String, Option<String>) {
-    let Err(error) = Cluster::connect(options) else { panic!("connected") };
+fn connection_error(folder: &Path, options: &KubeOptions) -> (FailureKind, String, Option<String>) {
+    let Err(error) = KubeClient::connect(options) else { panic!("connected") };
     let mask_folder = |text: &str| text.replace(folder.to_str().unwrap(), "DIR");
     (kind_of(&error), mask_folder(&format!("{error:#}")), hint_of(&error).map(|hint| mask_folder(&hint.to_string())))
 }
@@ -122,14 +122,14 @@ fn an_unusable_kubeconfig_is_refused_with_the_faulty_entry() {
             view_hint,
         ),
     ] {
-        let expected = (Kind::Refused, message, hint.map(str::to_owned));
+        let expected = (FailureKind::Refused, message, hint.map(str::to_owned));
         assert_eq!(error_for_kubeconfig(folder.path(), &text, requested_context), expected, "{text}");
     }
-    let missing = Access { kubeconfig: Some(folder.path().join("missing")), ..Access::default() };
+    let missing = KubeOptions { kubeconfig: Some(folder.path().join("missing")), ..KubeOptions::default() };
     let message = "failed to read kubeconfig `DIR/missing`: no such file".to_owned();
     assert_eq!(
         connection_error(folder.path(), &missing),
-        (Kind::Refused, message, Some("--kubeconfig FILE".to_owned()))
+        (FailureKind::Refused, message, Some("--kubeconfig FILE".to_owned()))
     );
 }
 
@@ -156,19 +156,22 @@ fn a_failing_credential_plugin_is_named_but_not_quoted() {
     ] {
         assert_eq!(
             error_for_kubeconfig(folder.path(), &exec(command), None),
-            (Kind::Outside, message.to_owned(), hint),
+            (FailureKind::External, message.to_owned(), hint),
             "{command}"
         );
     }
     std::fs::write(folder.path().join("kubeconfig"), exec("/bin/sh, args: [-c, \"exec sleep 5\"]")).unwrap();
-    let options = Access {
+    let options = KubeOptions {
         kubeconfig: Some(folder.path().join("kubeconfig")),
         deadline: Duration::from_millis(500),
-        ..Access::default()
+        ..KubeOptions::default()
     };
     let started = Instant::now();
     let message = "credential plugin `/bin/sh` gave no credentials within 0.5 s".to_owned();
-    assert_eq!(connection_error(folder.path(), &options), (Kind::Outside, message, Some("--timeout 2".to_owned())));
+    assert_eq!(
+        connection_error(folder.path(), &options),
+        (FailureKind::External, message, Some("--timeout 2".to_owned()))
+    );
     assert!(started.elapsed() < Duration::from_secs(4));
 }
 
@@ -180,7 +183,7 @@ fn the_token_from_a_credential_plugin_is_sent() {
         "{{exec: {{apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [\"{credential}\"]}}}}"
     );
     std::fs::write(api.kubeconfig_path(), kubeconfig_for(api.port, &user)).unwrap();
-    assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Found(pxc_object()));
+    assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Found(pxc_object()));
     assert!(api.requests().iter().all(|request| request.headers["authorization"] == "Bearer p1ugged"));
 }
 
@@ -190,7 +193,7 @@ fn a_trimmed_token_file_and_impersonation_headers_are_sent() {
     std::fs::write(api.kubeconfig_path().with_file_name("token"), "f1le\n").unwrap();
     let user = "{tokenFile: token, as: ops, as-groups: [a, b]}";
     std::fs::write(api.kubeconfig_path(), kubeconfig_for(api.port, user)).unwrap();
-    assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Found(pxc_object()));
+    assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Found(pxc_object()));
 
     for request in api.requests() {
         assert_eq!(request.headers["authorization"], "Bearer f1le");
@@ -211,9 +214,11 @@ fn assert_unreachable(server: &str, message: &str) {
     std::fs::write(api.kubeconfig_path(), api.mask_url(&api.kubeconfig()).replace("SERVER", server)).unwrap();
     let config_map_id = object_id("", "ConfigMap", "m");
 
-    let results = api.client().read(&[read_request(&pxc_id(), How::Whole), read_request(&config_map_id, How::Whole)]);
+    let results = api
+        .client()
+        .read(&[read_request(&pxc_id(), ReadDetail::Whole), read_request(&config_map_id, ReadDetail::Whole)]);
 
-    let expected = Reading::Unread(Trouble::new(Reason::Unreachable, message));
+    let expected = ReadResult::Unread(RequestError::new(ErrorReason::Unreachable, message));
     assert_eq!(results, [(pxc_id(), expected.clone()), (config_map_id, expected)].into());
 }
 

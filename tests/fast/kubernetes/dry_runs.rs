@@ -1,7 +1,7 @@
 //! Server-side apply as a dry run, which must never change an object, and reading `OpenAPI` schemas.
 
 use leeward::kubernetes::DryRunRequest;
-use leeward::model::live::{Reason, Trouble};
+use leeward::model::live::{ErrorReason, RequestError};
 use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
@@ -26,7 +26,7 @@ fn request() -> DryRunRequest {
 }
 
 /// Runs the dry run against a server that gives this response.
-fn dry_run(response: Response) -> (FakeKubeApi, Result<Value, Trouble>) {
+fn dry_run(response: Response) -> (FakeKubeApi, Result<Value, RequestError>) {
     let api = healthy_api_with([(PXC_PATH, response)]);
     let mut results = api.client().dry_run(&[request()]);
     let result = results.remove(&request().id).unwrap();
@@ -73,55 +73,55 @@ fn each_refusal_of_a_dry_run_has_its_own_error() {
     for (response, reason, message, hint) in [
         (
             failure_with_details(409, "Conflict", "2 conflicts", conflicts),
-            Reason::Conflict,
+            ErrorReason::Conflict,
             "other field managers own what would change: `kubectl-edit` using pxc.percona.com/v1 owns `.spec.size`, `ops` owns `.spec.pause`",
             None,
         ),
         (
             failure_with_details(422, "Invalid", "too many", fields),
-            Reason::Rejected,
+            ErrorReason::Rejected,
             "the API server rejects the object: too many",
             Some("`spec.size` in Git"),
         ),
         (
             failure(500, "", "failed to create typed patch object (pxc/c1): .spec.size: expected integer"),
-            Reason::Rejected,
+            ErrorReason::Rejected,
             "the API server rejects the object: failed to create typed patch object (pxc/c1): .spec.size: expected integer",
             None,
         ),
         (
             failure(403, "Forbidden", denied),
-            Reason::Forbidden,
+            ErrorReason::Forbidden,
             "user `dev` may not `patch` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
             Some("grant verb `patch` on `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`"),
         ),
         (
             failure(403, "Forbidden", policy),
-            Reason::Rejected,
+            ErrorReason::Rejected,
             "an admission rule rejects the object: perconaxtradbclusters.pxc.percona.com \"c1\" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: only dry runs",
             None,
         ),
         (
             namespace_not_found(),
-            Reason::Rejected,
+            ErrorReason::Rejected,
             "namespace `pxc` does not exist",
             Some("kubectl create namespace pxc"),
         ),
-        (object_not_found(PXC_PATH), Reason::CannotTell, "the object was deleted during the request", None),
+        (object_not_found(PXC_PATH), ErrorReason::CannotTell, "the object was deleted during the request", None),
         (
             typed_response(404, "text/html", ""),
-            Reason::CannotTell,
+            ErrorReason::CannotTell,
             "got 404: the configured server does not look like a Kubernetes API server",
             None,
         ),
         (
             Response::json(200, &json!({"kind": "Status", "apiVersion": "v1", "status": "Success"})),
-            Reason::CannotTell,
+            ErrorReason::CannotTell,
             "the answer is a status, not an object",
             None,
         ),
     ] {
-        let expected = Trouble { reason, fact: message.to_owned(), hint: hint.map(Into::into) };
+        let expected = RequestError { reason, message: message.to_owned(), hint: hint.map(Into::into) };
         assert_eq!(dry_run(response).1, Err(expected));
     }
 }
@@ -132,7 +132,7 @@ fn a_dry_run_of_an_unknown_kind_is_rejected() {
     let id = ObjectId { kind: "Nope".to_owned(), ..pxc_id() };
     let request = DryRunRequest { id: id.clone(), ..request() };
     let message = "the API server does not know kind `Nope` of `pxc.percona.com/v1`";
-    let expected = Trouble::new(Reason::Rejected, message).hint("apply its CustomResourceDefinition first");
+    let expected = RequestError::new(ErrorReason::Rejected, message).hint("apply its CustomResourceDefinition first");
     assert_eq!(api.client().dry_run(&[request]), [(id, Err(expected))].into());
 }
 
@@ -144,11 +144,11 @@ fn a_missing_or_invalid_schema_is_an_error() {
         ("/openapi/v3/api/v1", Response::json(200, &json!({"swagger": "2.0"}))),
     ]);
     let api_versions = ["pxc.percona.com/v1", "v1", "apps/v1"].map(str::to_owned);
-    let error = |message: &str| Err(Trouble::new(Reason::CannotTell, message));
+    let error = |message: &str| Err(RequestError::new(ErrorReason::CannotTell, message));
     let expected = [
         ("apps/v1".to_owned(), error("the API server publishes no schema of `apps/v1`")),
         ("pxc.percona.com/v1".to_owned(), Ok(document)),
         ("v1".to_owned(), error("the schema of `v1` is not an OpenAPI v3 document")),
     ];
-    assert_eq!(api.client().documents(&api_versions), expected.into());
+    assert_eq!(api.client().openapi_documents(&api_versions), expected.into());
 }

@@ -1,7 +1,7 @@
 //! How the client maps HTTP error statuses to a reason, a message and a hint, and which of them it retries.
 
-use leeward::kubernetes::How;
-use leeward::model::live::{Reading, Reason, Trouble};
+use leeward::kubernetes::ReadDetail;
+use leeward::model::live::{ErrorReason, ReadResult, RequestError};
 use serde_json::json;
 
 use super::fixtures::{
@@ -30,8 +30,8 @@ fn each_error_status_has_its_own_reason_and_hint() {
             403,
             "Forbidden",
             forbidden_message("system:serviceaccount:ci:preview"),
-            Trouble::new(
-                Reason::Forbidden,
+            RequestError::new(
+                ErrorReason::Forbidden,
                 "service account `system:serviceaccount:ci:preview` may not `get` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
             )
             .hint(grant),
@@ -40,8 +40,8 @@ fn each_error_status_has_its_own_reason_and_hint() {
             403,
             "Forbidden",
             forbidden_message("dev@example.com"),
-            Trouble::new(
-                Reason::Forbidden,
+            RequestError::new(
+                ErrorReason::Forbidden,
                 "user `dev@example.com` may not `get` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
             )
             .hint(grant),
@@ -50,15 +50,15 @@ fn each_error_status_has_its_own_reason_and_hint() {
             403,
             "Forbidden",
             impersonate.to_owned(),
-            Trouble::new(Reason::Forbidden, "user `dev` may not `impersonate` `users` in the whole cluster")
+            RequestError::new(ErrorReason::Forbidden, "user `dev` may not `impersonate` `users` in the whole cluster")
                 .hint("grant verb `impersonate` on `users` in the whole cluster"),
         ),
         (
             403,
             "Forbidden",
             "no opinion".to_owned(),
-            Trouble::new(
-                Reason::Forbidden,
+            RequestError::new(
+                ErrorReason::Forbidden,
                 "`get` of `perconaxtradbclusters.pxc.percona.com` in namespace `pxc` is forbidden: no opinion",
             )
             .hint(grant),
@@ -67,57 +67,57 @@ fn each_error_status_has_its_own_reason_and_hint() {
             403,
             "Forbidden",
             forbidden_message("system:anonymous"),
-            Trouble::new(Reason::Unauthorized, "the API server does not accept these credentials").hint(login),
+            RequestError::new(ErrorReason::Unauthorized, "the API server does not accept these credentials").hint(login),
         ),
         (
             401,
             "Unauthorized",
             "Unauthorized".to_owned(),
-            Trouble::new(Reason::Unauthorized, "the token or certificate is missing, wrong or expired").hint(login),
+            RequestError::new(ErrorReason::Unauthorized, "the token or certificate is missing, wrong or expired").hint(login),
         ),
         (
             409,
             "Conflict",
             "try again".to_owned(),
-            Trouble::new(Reason::Conflict, "the object changed in the meantime, or already exists: try again"),
+            RequestError::new(ErrorReason::Conflict, "the object changed in the meantime, or already exists: try again"),
         ),
         (
             422,
             "Invalid",
             "name is\n\u{1b}[31mbad".to_owned(),
-            Trouble::new(Reason::Rejected, "the API server rejects the object: name is [31mbad"),
+            RequestError::new(ErrorReason::Rejected, "the API server rejects the object: name is [31mbad"),
         ),
         (
             400,
             "BadRequest",
             "admission webhook \"w\" denied the request: no".to_owned(),
-            Trouble::new(Reason::Rejected, "a webhook rejects the object: admission webhook \"w\" denied the request: no"),
+            RequestError::new(ErrorReason::Rejected, "a webhook rejects the object: admission webhook \"w\" denied the request: no"),
         ),
         (
             500,
             "InternalError",
             "etcd is away".to_owned(),
-            Trouble::new(Reason::CannotTell, "the API server failed (500): etcd is away"),
+            RequestError::new(ErrorReason::CannotTell, "the API server failed (500): etcd is away"),
         ),
         (
             503,
             "ServiceUnavailable",
             "not yet".to_owned(),
-            Trouble::new(Reason::CannotTell, "the API server failed (503): not yet"),
+            RequestError::new(ErrorReason::CannotTell, "the API server failed (503): not yet"),
         ),
         (
             410,
             "Gone",
             "too old".to_owned(),
-            Trouble::new(Reason::CannotTell, "the API server failed (410): too old"),
+            RequestError::new(ErrorReason::CannotTell, "the API server failed (410): too old"),
         ),
     ] {
         let api = healthy_api_with([(PXC_PATH, failure_with_details(code, reason, &message, details()))]);
-        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(expected.clone()), "{code} {message}");
+        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(expected.clone()), "{code} {message}");
 
 // The same status during discovery gives the same reason.
         let api = healthy_api_with([(THING_DISCOVERY_PATH, failure(code, reason, &message))]);
-        let Reading::Unread(error) = api.read(&thing_id(), How::Whole) else { panic!("{code} {message}") };
+        let ReadResult::Unread(error) = api.read(&thing_id(), ReadDetail::Whole) else { panic!("{code} {message}") };
         assert_eq!(error.reason, expected.reason, "{code} {message}");
     }
 }
@@ -135,7 +135,7 @@ fn a_transient_error_is_retried() {
         let api = healthy_api();
         api.respond_once(PXC_PATH, response);
 
-        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Found(pxc_object()), "{name}");
+        assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Found(pxc_object()), "{name}");
 
         let expected = [format!("GET {PXC_PATH}"), format!("GET {PXC_PATH}")];
         assert_eq!(api.sorted_requests(), expected, "{name}");
@@ -148,7 +148,10 @@ fn a_retry_after_beyond_the_deadline_is_not_waited_for() {
         let busy = Response::json(429, "{}").with_header("retry-after", &seconds.to_string());
         let api = healthy_api_with([(PXC_PATH, busy)]);
         let message = format!("the API server is throttling requests (429) and asks for {seconds} s");
-        assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(Trouble::new(Reason::CannotTell, message)));
+        assert_eq!(
+            api.read(&pxc_id(), ReadDetail::Whole),
+            ReadResult::Unread(RequestError::new(ErrorReason::CannotTell, message))
+        );
         assert_eq!(api.sorted_requests().len(), 1);
     }
 }
@@ -156,7 +159,7 @@ fn a_retry_after_beyond_the_deadline_is_not_waited_for() {
 #[test]
 fn a_throttled_request_is_tried_five_times() {
     let api = healthy_api_with([(PXC_PATH, Response::new(429, ""))]);
-    let expected = Trouble::new(Reason::CannotTell, "the API server is throttling requests (429)");
-    assert_eq!(api.read(&pxc_id(), How::Whole), Reading::Unread(expected));
+    let expected = RequestError::new(ErrorReason::CannotTell, "the API server is throttling requests (429)");
+    assert_eq!(api.read(&pxc_id(), ReadDetail::Whole), ReadResult::Unread(expected));
     assert_eq!(api.sorted_requests().len(), 5);
 }

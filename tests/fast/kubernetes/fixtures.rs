@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use leeward::kubernetes::{Access, Cluster, How, Wanted};
-use leeward::model::live::{Reading, Trouble};
+use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use leeward::model::live::{ReadResult, RequestError};
 use leeward::model::object::ObjectId;
 use serde_json::{Value, json};
 
@@ -67,8 +67,8 @@ pub(super) fn config_map(name: &str) -> Value {
     })
 }
 
-pub(super) fn read_request(id: &ObjectId, depth: How) -> Wanted {
-    Wanted { id: id.clone(), how: depth }
+pub(super) fn read_request(id: &ObjectId, depth: ReadDetail) -> ReadRequest {
+    ReadRequest { id: id.clone(), detail: depth }
 }
 
 pub(super) fn namespace_not_found() -> Response {
@@ -116,21 +116,21 @@ pub(super) fn healthy_api_with(overrides: impl IntoIterator<Item = (impl Into<St
 impl FakeKubeApi {
     /// Returns connection options for this server. The request timeout is short only if the test waits for it, so that
     /// retries do not run into it on a busy machine.
-    pub(super) fn client_options(&self) -> Access {
-        Access {
+    pub(super) fn client_options(&self) -> KubeOptions {
+        KubeOptions {
             kubeconfig: Some(self.kubeconfig_path()),
             deadline: Duration::from_mins(1),
             request_timeout: Duration::from_secs(if self.has_slow_route() { 3 } else { 15 }),
-            ..Access::default()
+            ..KubeOptions::default()
         }
     }
 
-    pub(super) fn client(&self) -> Cluster {
-        Cluster::connect(&self.client_options()).unwrap()
+    pub(super) fn client(&self) -> KubeClient {
+        KubeClient::connect(&self.client_options()).unwrap()
     }
 
     /// Reads one object with a new client.
-    pub(super) fn read(&self, id: &ObjectId, depth: How) -> Reading {
+    pub(super) fn read(&self, id: &ObjectId, depth: ReadDetail) -> ReadResult {
         let mut results = self.client().read(&[read_request(id, depth)]);
         let result = results.remove(id).unwrap();
         assert!(results.is_empty(), "{results:?}");
@@ -138,7 +138,7 @@ impl FakeKubeApi {
     }
 
     /// Replaces the server's URL with `SERVER` in the message of an error.
-    pub(super) fn mask_error(&self, error: Trouble) -> Trouble {
-        Trouble { fact: self.mask_url(&error.fact), ..error }
+    pub(super) fn mask_error(&self, error: RequestError) -> RequestError {
+        RequestError { message: self.mask_url(&error.message), ..error }
     }
 }

@@ -7,11 +7,11 @@ use std::path::Path;
 use std::process::Command;
 
 use leeward::failure::hint_of;
-use leeward::kubernetes::{Access, Cluster};
+use leeward::kubernetes::{KubeClient, KubeOptions};
 use tempfile::TempDir;
 
 use crate::support::kube_api::kubeconfig_for;
-use crate::support::repo::variable;
+use crate::support::repo::env_var;
 
 /// The variable that is set in the child process.
 const CHILD_VARIABLE: &str = "LEEWARD_TEST_CHILD";
@@ -35,8 +35,8 @@ fn connect_in_child(folder: &Path, variables: &[(&str, &str)]) -> String {
 
 #[test]
 fn a_broken_kubeconfig_never_falls_back_to_another_source() {
-    if variable(CHILD_VARIABLE).is_some() {
-        match Cluster::connect(&Access::default()) {
+    if env_var(CHILD_VARIABLE).is_some() {
+        match KubeClient::connect(&KubeOptions::default()) {
             Ok(client) => println!("{RESULT_PREFIX}{}", client.describe()),
             Err(error) => {
                 println!("{RESULT_PREFIX}{error:#} | {}", hint_of(&error).map(ToString::to_string).unwrap_or_default())

@@ -1,7 +1,7 @@
 //! Listing the objects of a kind. A list is either complete or an error, and Secrets are never listed.
 
-use leeward::kubernetes::{Listed, Listing};
-use leeward::model::live::{Reason, Trouble};
+use leeward::kubernetes::{ListRequest, ListResult};
+use leeward::model::live::{ErrorReason, RequestError};
 use serde_json::{Value, json};
 
 use super::fixtures::{PXC_DISCOVERY_PATH, healthy_api, healthy_api_with, truncated_body};
@@ -12,20 +12,20 @@ const FIRST_PAGE: &str = "/api/v1/namespaces/pxc/pods?limit=500&labelSelector=ap
 const SECOND_PAGE: &str = "/api/v1/namespaces/pxc/pods?limit=500&labelSelector=app%3Dx&continue=t%2Bk";
 const BACKUPS_URL: &str = "/apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusterbackups?limit=500";
 
-fn pod_query() -> Listing {
-    Listing {
+fn pod_query() -> ListRequest {
+    ListRequest {
         group: String::new(),
         version: "v1".to_owned(),
         kind: "Pod".to_owned(),
         namespace: Some("pxc".to_owned()),
-        selector: Some("app=x".to_owned()),
-        fields: None,
+        label_selector: Some("app=x".to_owned()),
+        field_selector: None,
     }
 }
 
-fn backup_query() -> Listing {
+fn backup_query() -> ListRequest {
     let kind = "PerconaXtraDBClusterBackup".to_owned();
-    Listing { group: "pxc.percona.com".to_owned(), kind, selector: None, ..pod_query() }
+    ListRequest { group: "pxc.percona.com".to_owned(), kind, label_selector: None, ..pod_query() }
 }
 
 /// Returns a pod as the server lists it, without `apiVersion` and `kind`.
@@ -44,7 +44,7 @@ fn page(items: &Value, continue_token: &str) -> Response {
 }
 
 /// Lists pods from a server with these routes. Returns the result and the requests that the server received.
-fn list_pods<const N: usize>(routes: [(&str, Response); N]) -> (Listed, Vec<String>) {
+fn list_pods<const N: usize>(routes: [(&str, Response); N]) -> (ListResult, Vec<String>) {
     let api = healthy_api_with(routes);
     let result = api.client().list(&pod_query()).map_err(|error| api.mask_error(error));
     (result, api.sorted_requests())
@@ -67,7 +67,8 @@ fn a_field_selector_is_sent_with_the_label_selector() {
     let path = "/api/v1/namespaces/pxc/events?limit=500&labelSelector=app%3Dx&fieldSelector=type%21%3DNormal";
     let events = json!({"kind": "EventList", "apiVersion": "v1", "items": []});
     let api = healthy_api_with([(path, Response::json(200, &events))]);
-    let listing = Listing { kind: "Event".to_owned(), fields: Some("type!=Normal".to_owned()), ..pod_query() };
+    let listing =
+        ListRequest { kind: "Event".to_owned(), field_selector: Some("type!=Normal".to_owned()), ..pod_query() };
     assert_eq!(api.client().list(&listing), Ok(Vec::new()));
 }
 
@@ -83,7 +84,7 @@ fn an_expired_continue_token_restarts_the_list() {
 
     // The client gives up after three attempts.
     let (result, requests) = list_pods([(FIRST_PAGE, first_page()), (SECOND_PAGE, expired())]);
-    assert_eq!(result, Err(Trouble::new(Reason::CannotTell, "the API server failed (410): too old")));
+    assert_eq!(result, Err(RequestError::new(ErrorReason::CannotTell, "the API server failed (410): too old")));
     assert_eq!(requests.len(), 6);
 }
 
@@ -92,30 +93,33 @@ fn a_bad_second_page_fails_the_whole_list() {
     let first_page = || page(&json!([list_item("a")]), "t+k");
     let broken = "the connection to `SERVER` broke before the answer was complete";
     for (response, expected) in [
-        (truncated_body(), Trouble::new(Reason::Unreachable, broken)),
+        (truncated_body(), RequestError::new(ErrorReason::Unreachable, broken)),
         (
             Response::json(200, &json!({"kind": "PodList", "apiVersion": "v1"}).to_string().replace('}', "")),
-            Trouble::new(Reason::CannotTell, "the answer is not a complete JSON object")
+            RequestError::new(ErrorReason::CannotTell, "the answer is not a complete JSON object")
                 .hint("`server` and `proxy-url` of the cluster in the kubeconfig"),
         ),
         (
             Response::json(200, &json!({"kind": "ServiceList", "apiVersion": "v1", "items": []})),
-            Trouble::new(Reason::CannotTell, "the answer is not a list of `Pod`"),
+            RequestError::new(ErrorReason::CannotTell, "the answer is not a list of `Pod`"),
         ),
         (
             Response::json(200, &json!("not a list")),
-            Trouble::new(Reason::CannotTell, "the answer is not a list of `Pod`"),
+            RequestError::new(ErrorReason::CannotTell, "the answer is not a list of `Pod`"),
         ),
         (
             page(&json!([{"metadata": {"name": "x", "namespace": "other"}}]), ""),
-            Trouble::new(Reason::CannotTell, "the answer is not a list of `Pod`"),
+            RequestError::new(ErrorReason::CannotTell, "the answer is not a list of `Pod`"),
         ),
-        (page(&json!([{"kind": "Secret"}]), ""), Trouble::new(Reason::CannotTell, "the answer is not a list of `Pod`")),
+        (
+            page(&json!([{"kind": "Secret"}]), ""),
+            RequestError::new(ErrorReason::CannotTell, "the answer is not a list of `Pod`"),
+        ),
         (
             failure(500, "InternalError", "etcd is away"),
-            Trouble::new(Reason::CannotTell, "the API server failed (500): etcd is away"),
+            RequestError::new(ErrorReason::CannotTell, "the API server failed (500): etcd is away"),
         ),
-        (Response::Stall, Trouble::new(Reason::TimedOut, "`SERVER` did not answer completely within 3 s")),
+        (Response::Stall, RequestError::new(ErrorReason::TimedOut, "`SERVER` did not answer completely within 3 s")),
     ] {
         let (result, _) = list_pods([(FIRST_PAGE, first_page()), (SECOND_PAGE, response.clone())]);
         assert_eq!(result, Err(expected), "{response:?}");
@@ -127,8 +131,8 @@ fn a_forbidden_list_names_verb_resource_and_namespace() {
     let message = "pods is forbidden: User \"system:serviceaccount:ops:leeward\" cannot list resource \"pods\" in API group \"\" in the namespace \"pxc\"";
     let (result, requests) =
         list_pods([(FIRST_PAGE, failure_with_details(403, "Forbidden", message, json!({"kind": "pods"})))]);
-    let expected = Trouble::new(
-        Reason::Forbidden,
+    let expected = RequestError::new(
+        ErrorReason::Forbidden,
         "service account `system:serviceaccount:ops:leeward` may not `list` `pods` in namespace `pxc`",
     );
     assert_eq!(result, Err(expected.hint("grant verb `list` on `pods` in namespace `pxc`")));
@@ -144,22 +148,22 @@ fn a_kind_is_absent_only_if_discovery_confirms_it() {
     let kinds = json!({"kind": "APIResourceList", "groupVersion": "pxc.percona.com/v1", "resources": []});
     let api = healthy_api_with([(BACKUPS_URL, page_not_found()), (PXC_DISCOVERY_PATH, Response::json(200, &kinds))]);
     let message = "the API server does not know kind `PerconaXtraDBClusterBackup` of `pxc.percona.com/v1`";
-    assert_eq!(api.client().list(&backup_query()), Err(Trouble::new(Reason::Absent, message)));
+    assert_eq!(api.client().list(&backup_query()), Err(RequestError::new(ErrorReason::Absent, message)));
 
     let api = healthy_api_with([(BACKUPS_URL, page_not_found())]);
     let error = api.client().list(&backup_query()).unwrap_err();
     assert_eq!(
-        (error.reason, error.fact.as_str()),
-        (Reason::CannotTell, "got 404: the configured server does not look like a Kubernetes API server")
+        (error.reason, error.message.as_str()),
+        (ErrorReason::CannotTell, "got 404: the configured server does not look like a Kubernetes API server")
     );
 }
 
 #[test]
 fn secrets_are_never_listed() {
     let api = healthy_api();
-    let secrets = Listing { kind: "Secret".to_owned(), ..pod_query() };
-    let result = api.client().lists(&[secrets.clone(), Listing { namespace: None, ..secrets }]);
-    let refusal = Trouble::new(Reason::NotAsked, "Secrets are never listed: each is asked for by its name");
+    let secrets = ListRequest { kind: "Secret".to_owned(), ..pod_query() };
+    let result = api.client().list_all(&[secrets.clone(), ListRequest { namespace: None, ..secrets }]);
+    let refusal = RequestError::new(ErrorReason::NotAsked, "Secrets are never listed: each is asked for by its name");
     assert_eq!(result, [Err(refusal.clone()), Err(refusal)]);
     assert_eq!(api.sorted_requests(), [""; 0]);
 }
@@ -168,9 +172,9 @@ fn secrets_are_never_listed() {
 fn concurrent_lists_get_independent_results() {
     let api = healthy_api_with([(FIRST_PAGE, page(&json!([list_item("a")]), ""))]);
     let client = api.client();
-    let unserved_query = Listing { namespace: Some("lost".to_owned()), ..pod_query() };
-    let result = client.lists(&[unserved_query, pod_query()]);
-    assert_eq!(result[0].as_ref().unwrap_err().reason, Reason::CannotTell);
+    let unserved_query = ListRequest { namespace: Some("lost".to_owned()), ..pod_query() };
+    let result = client.list_all(&[unserved_query, pod_query()]);
+    assert_eq!(result[0].as_ref().unwrap_err().reason, ErrorReason::CannotTell);
     assert_eq!(result[1], Ok(vec![pod("a")]));
 
     let (objects, result) = client.read_and_list(&[], &[pod_query()]);

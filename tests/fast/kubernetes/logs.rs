@@ -1,7 +1,7 @@
 //! Reading container logs: request options, the size limit, errors and retries.
 
-use leeward::kubernetes::{LogRequest, Run};
-use leeward::model::live::{Reason, Trouble};
+use leeward::kubernetes::{ContainerInstance, LogRequest};
+use leeward::model::live::{ErrorReason, RequestError};
 use serde_json::json;
 
 use super::fixtures::{healthy_api_with, truncated_headers, typed_response};
@@ -15,7 +15,7 @@ fn log_request(pod: &str) -> LogRequest {
         namespace: "pxc".to_owned(),
         pod: pod.to_owned(),
         container: "xtrabackup".to_owned(),
-        run: Run::Current,
+        instance: ContainerInstance::Current,
         tail_lines: None,
         limit_bytes: 100,
     }
@@ -26,7 +26,7 @@ fn log_response(log: &str) -> Response {
 }
 
 /// Reads the log from a server that gives this response.
-fn read_log(response: Response) -> Result<String, Trouble> {
+fn read_log(response: Response) -> Result<String, RequestError> {
     let api = healthy_api_with([(LOG_URL, response)]);
     let log = api.client().log(&log_request("xb-1")).map(|log| String::from_utf8(log).unwrap());
     log.map_err(|error| api.mask_error(error))
@@ -36,7 +36,7 @@ fn read_log(response: Response) -> Result<String, Trouble> {
 fn log_options_become_query_parameters() {
     let url = format!("{LOG_URL}&previous=true&tailLines=7");
     let api = healthy_api_with([(url.as_str(), log_response("one\ntwo\n"))]);
-    let request = LogRequest { run: Run::Previous, tail_lines: Some(7), ..log_request("xb-1") };
+    let request = LogRequest { instance: ContainerInstance::Previous, tail_lines: Some(7), ..log_request("xb-1") };
     assert_eq!(api.client().log(&request), Ok(b"one\ntwo\n".to_vec()));
 
     let requests = api.requests();
@@ -62,36 +62,42 @@ fn each_failure_to_read_a_log_has_its_own_error() {
     for (response, expected) in [
         (
             failure(403, "Forbidden", denied),
-            Trouble::new(Reason::Forbidden, "user `dev` may not `get` `pods/log` in namespace `pxc`")
+            RequestError::new(ErrorReason::Forbidden, "user `dev` may not `get` `pods/log` in namespace `pxc`")
                 .hint("grant verb `get` on `pods/log` in namespace `pxc`"),
         ),
         (
             failure(400, "BadRequest", not_started),
-            Trouble::new(Reason::Absent, format!("there is no log yet: {not_started}")),
+            RequestError::new(ErrorReason::Absent, format!("there is no log yet: {not_started}")),
         ),
         (
             failure_with_details(404, "NotFound", "pods \"xb-1\" not found", json!({"name": "xb-1", "kind": "pods"})),
-            Trouble::new(Reason::Absent, "pod `pxc/xb-1` is gone"),
+            RequestError::new(ErrorReason::Absent, "pod `pxc/xb-1` is gone"),
         ),
         (
             failure(500, "InternalError", kubelet_error),
-            Trouble::new(Reason::CannotTell, format!("the API server failed (500): {kubelet_error}")),
+            RequestError::new(ErrorReason::CannotTell, format!("the API server failed (500): {kubelet_error}")),
         ),
         (
             typed_response(200, "text/html", "<html>log in</html>"),
-            Trouble::new(Reason::CannotTell, "the answer (200) is `text/html`, so it is not from an API server")
-                .hint(server_hint),
+            RequestError::new(
+                ErrorReason::CannotTell,
+                "the answer (200) is `text/html`, so it is not from an API server",
+            )
+            .hint(server_hint),
         ),
-        (Response::json(200, &json!({"a": 1})), Trouble::new(Reason::CannotTell, "the answer is JSON, not a log")),
+        (
+            Response::json(200, &json!({"a": 1})),
+            RequestError::new(ErrorReason::CannotTell, "the answer is JSON, not a log"),
+        ),
         (
             page_not_found(),
-            Trouble::new(
-                Reason::CannotTell,
+            RequestError::new(
+                ErrorReason::CannotTell,
                 "got 404: the configured server does not look like a Kubernetes API server",
             )
             .hint(server_hint),
         ),
-        (Response::Stall, Trouble::new(Reason::TimedOut, "`SERVER` did not answer completely within 3 s")),
+        (Response::Stall, RequestError::new(ErrorReason::TimedOut, "`SERVER` did not answer completely within 3 s")),
     ] {
         assert_eq!(read_log(response.clone()), Err(expected), "{response:?}");
     }
@@ -100,7 +106,8 @@ fn each_failure_to_read_a_log_has_its_own_error() {
 #[test]
 fn a_partly_received_log_is_an_error_and_is_not_retried() {
     let truncated = "HTTP/1.1 200 OK\r\ncontent-type: text/plain\r\ncontent-length: 100\r\n\r\nline 1\nline 2\n";
-    let broken = Trouble::new(Reason::Unreachable, "the connection to `SERVER` broke before the answer was complete");
+    let broken =
+        RequestError::new(ErrorReason::Unreachable, "the connection to `SERVER` broke before the answer was complete");
     assert_eq!(read_log(Response::Raw(truncated.into())), Err(broken.clone()));
 
     let api = healthy_api_with([
@@ -108,7 +115,7 @@ fn a_partly_received_log_is_an_error_and_is_not_retried() {
         ("/api/v1/namespaces/pxc/pods/xb-2/log?container=xtrabackup", log_response("whole\n")),
     ]);
     let mut received = [String::new(), String::new()];
-    let results = api.client().logs(&[log_request("xb-1"), log_request("xb-2")], &mut |index, block| {
+    let results = api.client().stream_logs(&[log_request("xb-1"), log_request("xb-2")], &mut |index, block| {
         received[index] += std::str::from_utf8(block).unwrap();
     });
     let results: Vec<_> = results.into_iter().map(|result| result.map_err(|error| api.mask_error(error))).collect();

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use leeward::kubernetes::{Access, Cluster, How, Wanted};
-use leeward::model::live::{Absence, Reading, Reason};
+use leeward::kubernetes::{KubeClient, KubeOptions, ReadDetail, ReadRequest};
+use leeward::model::live::{Absence, ErrorReason, ReadResult};
 use leeward::model::object::ObjectId;
 use serde_json::json;
 
@@ -24,25 +24,25 @@ fn a_failed_read_does_not_affect_other_objects() {
     for index in 0..100 {
         let name = format!("m{index:02}");
         let (response, result) = match index % 4 {
-            0 => (truncated_body(), Err(Reason::Unreachable)),
+            0 => (truncated_body(), Err(ErrorReason::Unreachable)),
             1 => (missing(&name), Ok(None)),
-            2 => (failure(403, "Forbidden", "no"), Err(Reason::Forbidden)),
+            2 => (failure(403, "Forbidden", "no"), Err(ErrorReason::Forbidden)),
             _ => (Response::json(200, &config_map(&name)), Ok(Some(config_map(&name)))),
         };
         routes.push((path(&name), response));
         expected.insert(object_id("", "ConfigMap", &name), result);
     }
     expected.insert(pxc_id(), Ok(Some(pxc_object())));
-    expected.insert(object_id("broken.io", "Thing", "t"), Err(Reason::CannotTell));
+    expected.insert(object_id("broken.io", "Thing", "t"), Err(ErrorReason::CannotTell));
 
     let api = healthy_api_with(routes);
-    let requests: Vec<Wanted> = expected.keys().map(|id| read_request(id, How::Whole)).collect();
+    let requests: Vec<ReadRequest> = expected.keys().map(|id| read_request(id, ReadDetail::Whole)).collect();
     let results = api.client().read(&requests);
     let simplify = |(id, result)| match result {
-        Reading::Found(value) => (id, Ok(Some(value))),
-        Reading::Absent(Absence::Object) => (id, Ok(None)),
-        Reading::Absent(other) => panic!("{id}: {other:?}"),
-        Reading::Unread(error) => (id, Err(error.reason)),
+        ReadResult::Found(value) => (id, Ok(Some(value))),
+        ReadResult::Absent(Absence::Object) => (id, Ok(None)),
+        ReadResult::Absent(other) => panic!("{id}: {other:?}"),
+        ReadResult::Unread(error) => (id, Err(error.reason)),
     };
     assert_eq!(results.into_iter().map(simplify).collect::<BTreeMap<_, _>>(), expected);
 }
@@ -54,13 +54,13 @@ fn discovery_is_cached_but_objects_are_not() {
         names.map(|name| (format!("/api/v1/namespaces/pxc/configmaps/{name}"), Response::json(200, &config_map(name))));
     let api = healthy_api_with(maps);
     let client = api.client();
-    assert_eq!((client.requests(), api.requests().len()), (0, 0), "connecting sends no request");
+    assert_eq!((client.request_count(), api.requests().len()), (0, 0), "connecting sends no request");
 
-    let maps = names.map(|name| read_request(&object_id("", "ConfigMap", name), How::Whole));
+    let maps = names.map(|name| read_request(&object_id("", "ConfigMap", name), ReadDetail::Whole));
     client.read(&maps);
-    client.read(&[read_request(&pxc_id(), How::Whole), maps[0].clone()]);
-    client.read(&[read_request(&thing_id(), How::Whole)]);
-    client.read(&[read_request(&thing_id(), How::Whole)]);
+    client.read(&[read_request(&pxc_id(), ReadDetail::Whole), maps[0].clone()]);
+    client.read(&[read_request(&thing_id(), ReadDetail::Whole)]);
+    client.read(&[read_request(&thing_id(), ReadDetail::Whole)]);
 
     // Only `Thing` needs a discovery request. The client knows the other kinds.
     let expected = [
@@ -74,7 +74,7 @@ fn discovery_is_cached_but_objects_are_not() {
         &format!("GET {THING_PATH}"),
     ];
     assert_eq!(api.sorted_requests(), expected);
-    assert_eq!(client.requests(), expected.len());
+    assert_eq!(client.request_count(), expected.len());
 }
 
 #[test]
@@ -82,9 +82,9 @@ fn failed_discovery_is_not_cached() {
     let api = healthy_api();
     api.respond_once(THING_DISCOVERY_PATH, plain_text(500, ""));
     let client = api.client();
-    let read_thing = || client.read(&[read_request(&thing_id(), How::Whole)]).remove(&thing_id()).unwrap();
-    assert!(matches!(read_thing(), Reading::Unread(error) if error.reason == Reason::CannotTell));
-    assert_eq!(read_thing(), Reading::Found(thing_object()));
+    let read_thing = || client.read(&[read_request(&thing_id(), ReadDetail::Whole)]).remove(&thing_id()).unwrap();
+    assert!(matches!(read_thing(), ReadResult::Unread(error) if error.reason == ErrorReason::CannotTell));
+    assert_eq!(read_thing(), ReadResult::Found(thing_object()));
 }
 
 #[test]
@@ -92,8 +92,11 @@ fn maximal_timeouts_do_not_overflow() {
     let api = healthy_api();
     let deadline = Duration::MAX;
     let request_timeout = Duration::MAX;
-    let client = Cluster::connect(&Access { deadline, request_timeout, ..api.client_options() }).unwrap();
-    assert_eq!(client.read(&[read_request(&pxc_id(), How::Whole)]), [(pxc_id(), Reading::Found(pxc_object()))].into());
+    let client = KubeClient::connect(&KubeOptions { deadline, request_timeout, ..api.client_options() }).unwrap();
+    assert_eq!(
+        client.read(&[read_request(&pxc_id(), ReadDetail::Whole)]),
+        [(pxc_id(), ReadResult::Found(pxc_object()))].into()
+    );
 }
 
 #[test]
@@ -109,13 +112,13 @@ fn an_incomplete_id_is_not_requested() {
     let with_name = |name: &str| ObjectId { name: name.to_owned(), ..pxc_id() };
     let without_namespace = ObjectId { namespace: None, ..pxc_id() };
     for (id, reason) in [
-        (with_name(""), Reason::Rejected),
-        (with_name(".."), Reason::Rejected),
-        (ObjectId { kind: String::new(), ..pxc_id() }, Reason::Rejected),
-        (without_namespace, Reason::CannotTell),
+        (with_name(""), ErrorReason::Rejected),
+        (with_name(".."), ErrorReason::Rejected),
+        (ObjectId { kind: String::new(), ..pxc_id() }, ErrorReason::Rejected),
+        (without_namespace, ErrorReason::CannotTell),
     ] {
-        let result = api.read(&id, How::Whole);
-        assert!(matches!(&result, Reading::Unread(error) if error.reason == reason), "{id}: {result:?}");
+        let result = api.read(&id, ReadDetail::Whole);
+        assert!(matches!(&result, ReadResult::Unread(error) if error.reason == reason), "{id}: {result:?}");
     }
     let lines = api.sorted_requests();
     assert!(lines.iter().all(|line| line.starts_with("GET /apis/") && line.ends_with("/v1")), "{lines:?}");
@@ -124,7 +127,7 @@ fn an_incomplete_id_is_not_requested() {
 #[test]
 fn a_name_is_percent_encoded_in_the_path() {
     let api = healthy_api();
-    api.read(&ObjectId { name: "../c1?x=y#z".to_owned(), ..pxc_id() }, How::Whole);
+    api.read(&ObjectId { name: "../c1?x=y#z".to_owned(), ..pxc_id() }, ReadDetail::Whole);
     let expected = "GET /apis/pxc.percona.com/v1/namespaces/pxc/perconaxtradbclusters/..%2Fc1%3Fx%3Dy%23z";
     assert!(api.sorted_requests().contains(&expected.to_owned()), "{:?}", api.sorted_requests());
 }

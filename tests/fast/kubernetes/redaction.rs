@@ -1,7 +1,7 @@
 //! Results and errors of the client never contain the value of a Secret or a token.
 
-use leeward::kubernetes::{DryRunRequest, How};
-use leeward::model::live::{Reading, Reason, Trouble};
+use leeward::kubernetes::{DryRunRequest, ReadDetail};
+use leeward::model::live::{ErrorReason, ReadResult, RequestError};
 use serde_json::{Value, json};
 
 use super::fixtures::{healthy_api_with, object_id, pxc_id, pxc_object};
@@ -52,7 +52,7 @@ fn a_metadata_read_returns_no_secret_value() {
                 },
             },
         });
-        assert_eq!(api.read(&object_id("", "Secret", "s1"), How::MetadataOnly), Reading::Found(expected));
+        assert_eq!(api.read(&object_id("", "Secret", "s1"), ReadDetail::MetadataOnly), ReadResult::Found(expected));
 
         let request = api.requests().into_iter().find(|request| request.target == SECRET_PATH).unwrap();
         assert_eq!(request.headers["accept"], "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1");
@@ -81,7 +81,7 @@ fn a_server_message_about_a_secret_is_not_quoted() {
         let request = DryRunRequest { id: object_id("", "Secret", "s1"), object, manager: "m".to_owned() };
         let output = format!(
             "{:?} {:?}",
-            api.read(&object_id("", "Secret", "s1"), How::Whole),
+            api.read(&object_id("", "Secret", "s1"), ReadDetail::Whole),
             api.client().dry_run(&[request]).values().collect::<Vec<_>>()
         );
         for part in [PASSWORD, PASSWORD_BASE64, "t0ken", "Invalid value"] {
@@ -100,5 +100,8 @@ fn a_password_in_a_dry_run_is_masked_in_the_error() {
     let id = pxc_id();
     let request = DryRunRequest { id: id.clone(), object, manager: "m".to_owned() };
     let expected = "the API server rejects the object: PerconaXtraDBCluster is invalid: spec.password: Invalid value: \"***\": too short";
-    assert_eq!(api.client().dry_run(&[request]), [(id, Err(Trouble::new(Reason::Rejected, expected)))].into());
+    assert_eq!(
+        api.client().dry_run(&[request]),
+        [(id, Err(RequestError::new(ErrorReason::Rejected, expected)))].into()
+    );
 }

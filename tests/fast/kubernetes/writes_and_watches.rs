@@ -2,8 +2,8 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::kubernetes::{Created, Watched};
-use leeward::model::live::Reason;
+use leeward::kubernetes::{CreateOutcome, WatchedObject};
+use leeward::model::live::ErrorReason;
 use serde_json::{Value, json};
 
 use super::fixtures::{PXC_PATH, healthy_api_with, pxc_id, pxc_object, truncated_body, truncated_headers};
@@ -22,12 +22,12 @@ fn write_requests(api: &FakeKubeApi) -> Vec<(String, Value)> {
 #[test]
 fn create_never_overwrites_an_existing_object() {
     let api = healthy_api_with([(COLLECTION_PATH, Response::json(201, &pxc_object()))]);
-    assert_eq!(api.client().create(&pxc_id(), &pxc_object()), Ok(Created::Now(pxc_object())));
+    assert_eq!(api.client().create(&pxc_id(), &pxc_object()), Ok(CreateOutcome::Created(pxc_object())));
     assert_eq!(write_requests(&api), [(format!("POST {COLLECTION_PATH}?fieldManager=leeward"), pxc_object())]);
 
     let conflict = failure_with_details(409, "AlreadyExists", "\"c1\" already exists", json!({"name": "c1"}));
     let api = healthy_api_with([(COLLECTION_PATH, conflict)]);
-    assert_eq!(api.client().create(&pxc_id(), &pxc_object()), Ok(Created::Before));
+    assert_eq!(api.client().create(&pxc_id(), &pxc_object()), Ok(CreateOutcome::AlreadyExists));
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn a_write_is_not_retried_after_a_lost_response() {
     for response in [truncated_headers(), truncated_body(), Response::json(503, &json!({}))] {
         let api = healthy_api_with([(COLLECTION_PATH, response)]);
         let error = api.client().create(&pxc_id(), &pxc_object()).unwrap_err();
-        assert!(matches!(error.reason, Reason::Unreachable | Reason::CannotTell), "{error:?}");
+        assert!(matches!(error.reason, ErrorReason::Unreachable | ErrorReason::CannotTell), "{error:?}");
         assert_eq!(write_requests(&api).len(), 1);
     }
 }
@@ -50,27 +50,27 @@ fn a_refused_write_reports_the_reason() {
             403,
             "Forbidden",
             denied,
-            Reason::Forbidden,
+            ErrorReason::Forbidden,
             "user `ci` may not `create` `perconaxtradbclusters.pxc.percona.com` in namespace `pxc`",
         ),
         (
             403,
             "Forbidden",
             webhook,
-            Reason::Rejected,
+            ErrorReason::Rejected,
             "an admission rule rejects the object: admission webhook \"x.example\" denied the request: no",
         ),
         (
             422,
             "Invalid",
             "spec.x: Required value",
-            Reason::Rejected,
+            ErrorReason::Rejected,
             "the API server rejects the object: spec.x: Required value",
         ),
     ] {
         let api = healthy_api_with([(COLLECTION_PATH, failure(code, reason, message))]);
         let error = api.client().create(&pxc_id(), &pxc_object()).unwrap_err();
-        assert_eq!((error.reason, error.fact.as_str()), (expected_reason, expected_message));
+        assert_eq!((error.reason, error.message.as_str()), (expected_reason, expected_message));
     }
     let api_without_crd = healthy_api_with([
         ("/apis/pxc.percona.com/v1", plain_text(404, "")),
@@ -79,8 +79,8 @@ fn a_refused_write_reports_the_reason() {
     let error = api_without_crd.client().create(&pxc_id(), &pxc_object()).unwrap_err();
     let message = "the API server does not know kind `PerconaXtraDBCluster` of `pxc.percona.com/v1`";
     assert_eq!(
-        (error.reason, error.fact.as_str(), write_requests(&api_without_crd).len()),
-        (Reason::Absent, message, 0)
+        (error.reason, error.message.as_str(), write_requests(&api_without_crd).len()),
+        (ErrorReason::Absent, message, 0)
     );
 }
 
@@ -98,11 +98,11 @@ fn time_watch(response: Response) -> Duration {
     let client = api.client();
     let mut object = pxc_object();
     object["metadata"]["resourceVersion"] = "7".into();
-    let watched: Vec<Watched> = Watched::of(&pxc_id(), &object).into_iter().collect();
+    let watched: Vec<WatchedObject> = WatchedObject::from_object(&pxc_id(), &object).into_iter().collect();
     assert_eq!(watched.len(), 1);
 
     let started = Instant::now();
-    client.changed(&watched, Duration::from_secs(2));
+    client.wait_for_change(&watched, Duration::from_secs(2));
     let elapsed = started.elapsed();
 
     let requests = api.sorted_requests();
@@ -139,5 +139,5 @@ fn only_a_newer_resource_version_ends_a_watch_early() {
 
 #[test]
 fn an_object_without_a_resource_version_is_not_watched() {
-    assert_eq!(Watched::of(&pxc_id(), &pxc_object()), None);
+    assert_eq!(WatchedObject::from_object(&pxc_id(), &pxc_object()), None);
 }

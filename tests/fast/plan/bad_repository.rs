@@ -1,21 +1,21 @@
 //! Bad input: repositories, revisions, and trees that cannot be read.
 
-use crate::support::gitops::{FAILOVER, failover};
+use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::TestRepo;
 
 #[test]
 fn refuses_a_folder_outside_any_repository() {
     let repo = TestRepo::empty();
-    std::fs::create_dir(repo.top().join("elsewhere")).unwrap();
-    let path = repo.top().join("elsewhere");
-    repo.refuses(
-        &failover(&["--repo", path.to_str().unwrap()]),
+    std::fs::create_dir(repo.temp_dir().join("elsewhere")).unwrap();
+    let path = repo.temp_dir().join("elsewhere");
+    repo.assert_refuses(
+        &failover_with(&["--repo", path.to_str().unwrap()]),
         3,
         "error: failed to open repository `@/elsewhere`\ncaused by: not inside a git repository\nhint: --repo DIR\n",
     );
-    let path = repo.top().join("nowhere");
-    repo.refuses(
-        &failover(&["--repo", path.to_str().unwrap()]),
+    let path = repo.temp_dir().join("nowhere");
+    repo.assert_refuses(
+        &failover_with(&["--repo", path.to_str().unwrap()]),
         3,
         "error: failed to open repository `@/nowhere`\ncaused by: no such folder\nhint: --repo DIR\n",
     );
@@ -24,13 +24,13 @@ fn refuses_a_folder_outside_any_repository() {
 #[test]
 fn refuses_an_unknown_revision() {
     let repo = TestRepo::gitops();
-    repo.refuses(
-        &failover(&["--base", "nope"]),
+    repo.assert_refuses(
+        &failover_with(&["--base", "nope"]),
         3,
         "error: failed to resolve revision `nope`\ncaused by: no such revision\nhint: --base main\n",
     );
-    repo.refuses(
-        &failover(&["--base", "HEAD:leeward.yaml"]),
+    repo.assert_refuses(
+        &failover_with(&["--base", "HEAD:leeward.yaml"]),
         3,
         "error: failed to resolve revision `HEAD:leeward.yaml`\ncaused by: it is not a commit\nhint: --base REV\n",
     );
@@ -38,7 +38,7 @@ fn refuses_an_unknown_revision() {
 
 #[test]
 fn refuses_an_empty_repository() {
-    TestRepo::empty().refuses(
+    TestRepo::empty().assert_refuses(
         &FAILOVER,
         3,
         "error: failed to choose the base\ncaused by: branch `main` has no commit yet\nhint: --base REV\n",
@@ -52,15 +52,15 @@ fn refuses_a_tree_without_a_cluster() {
     repo.write("app/kustomization.yaml", "resources: [app.yaml]\n");
     repo.write("app/app.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: app}\n");
     repo.commit("no cluster");
-    repo.refuses(&FAILOVER, 3, "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n");
+    repo.assert_refuses(&FAILOVER, 3, "error: no `PerconaXtraDBCluster` in any root of the base\nhint: --base REV\n");
 }
 
 #[test]
 fn reports_a_missing_git_object() {
     let repo = TestRepo::gitops();
     let id = repo.rev_parse("HEAD:base/pxc/cluster.yaml");
-    std::fs::remove_file(repo.repo().join(".git/objects").join(&id[..2]).join(&id[2..])).unwrap();
-    repo.refuses(
+    std::fs::remove_file(repo.path().join(".git/objects").join(&id[..2]).join(&id[2..])).unwrap();
+    repo.assert_refuses(
         &FAILOVER,
         4,
         "error: failed to read `base/pxc/cluster.yaml`: object \
@@ -72,12 +72,12 @@ fn reports_a_missing_git_object() {
 fn needs_kustomize_only_for_features_that_the_built_in_builder_lacks() {
     let repo = TestRepo::gitops();
     let without_programs = ["env", "PATH=/nonexistent"];
-    repo.run(&without_programs, &FAILOVER, &[]).success();
+    repo.leeward_through(&without_programs, &FAILOVER, &[]).success();
 
     let kustomization = "clusters/prod-a/pxc/kustomization.yaml";
     repo.append(kustomization, "validators:\n- check.yaml\n");
     repo.commit("chart");
-    repo.refuses_through(
+    repo.assert_refuses_through(
         &without_programs,
         &FAILOVER,
         3,
@@ -93,7 +93,7 @@ fn refuses_a_root_that_does_not_build() {
     let repo = TestRepo::gitops();
     repo.replace("clusters/prod-a/pxc/kustomization.yaml", "../../../base/pxc", "../../../base/pxc\n  - missing.yaml");
     repo.commit("missing");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
@@ -111,7 +111,7 @@ fn refuses_a_patch_that_does_not_apply() {
         "/spec/backup/nowhere/at/all",
     );
     repo.commit("nowhere");
-    repo.refuses(
+    repo.assert_refuses(
         &["plan", "--cluster", "pxc-b/cluster1", "--storage", "minio-a", "--to", "minio-b"],
         3,
         "error: cluster `pxc-b/cluster1` cannot be read: failed to build `clusters/prod-b/pxc`: \
@@ -135,7 +135,7 @@ fn refuses_a_remote_base() {
         "../../../base/pxc\n  - https://github.com/example/base//pxc?ref=v1",
     );
     repo.commit("remote");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: remote base `https://github.com/example/base//pxc?ref=v1` in `clusters/prod-a/pxc/kustomization.yaml` cannot be built: leeward does not download bases\nhint: vendor the base into the repository as a folder\n",
@@ -151,7 +151,7 @@ fn refuses_a_resource_outside_the_repository() {
         "../../../base/pxc\n  - ../../../../outside",
     );
     repo.commit("outside");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: cluster `pxc-a/cluster1` cannot be read: failed to build `clusters/prod-a/pxc`: \
@@ -163,8 +163,8 @@ fn refuses_a_resource_outside_the_repository() {
 #[test]
 fn follows_a_symlinked_kustomization_only_inside_the_repository() {
     let repo = TestRepo::gitops();
-    let file = repo.repo().join("clusters/prod-a/pxc/kustomization.yaml");
-    std::fs::rename(&file, repo.repo().join("shared.yaml")).unwrap();
+    let file = repo.path().join("clusters/prod-a/pxc/kustomization.yaml");
+    std::fs::rename(&file, repo.path().join("shared.yaml")).unwrap();
     std::os::unix::fs::symlink("../../../shared.yaml", &file).unwrap();
     repo.commit("link");
 
@@ -178,7 +178,7 @@ fn follows_a_symlinked_kustomization_only_inside_the_repository() {
     std::fs::remove_file(&file).unwrap();
     std::os::unix::fs::symlink("../../../../outside.yaml", &file).unwrap();
     repo.commit("link out");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \

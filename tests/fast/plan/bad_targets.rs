@@ -6,7 +6,7 @@ use crate::support::repo::TestRepo;
 fn refuses_unknown_storages_and_targets() {
     let repo = TestRepo::gitops();
     let plan_with = |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1"], flags].concat();
-    repo.refuses(
+    repo.assert_refuses(
         &plan_with(&["--to", "minio-b"]),
         2,
         "error: `--storage` is missing: backups go to `minio-a`, `archive`\n\
@@ -113,7 +113,7 @@ fn refuses_invalid_endpoints_buckets_and_prefixes() {
     for (endpoint, bucket, prefix, stderr) in INVALID_TARGETS {
         let inline = ["--endpoint", endpoint, "--bucket", bucket, "--prefix", prefix, "--credentials-secret", "keys"];
         let args = [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"][..], &inline].concat();
-        repo.refuses(&args, 3, stderr);
+        repo.assert_refuses(&args, 3, stderr);
         let run = repo.leeward_details(&args);
         assert!(!(run.stdout + &run.stderr).contains("sesame"));
     }
@@ -126,31 +126,31 @@ fn refuses_invalid_secrets_names_regions_and_sizes() {
         |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], flags].concat();
     let plan_s3_with =
         |flags: &[&'static str]| plan_with(&[&["--endpoint", "https://c", "--bucket", "dr"], flags].concat());
-    repo.refuses(
+    repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "Keys!"]),
         3,
         "error: target `secondary`: Secret `Keys!` is not a name Kubernetes accepts\n\
         hint: --credentials-secret NAME\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--ca-secret", "ca"]),
         3,
         "error: CA Secret `ca` is not `NAME/KEY`\n\
         hint: --ca-secret NAME/ca.crt\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--to", "Minio_C"]),
         3,
         "error: target `Minio_C`: name `Minio_C` is not a DNS label (lower case letters, digits, \
         inner hyphens)\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_s3_with(&["--credentials-secret", "keys", "--region", "us east"]),
         3,
         "error: target `secondary`: region `us east` is not a region name\n\
         hint: --region us-east-1\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_with(&["--size", "lots"]),
         3,
         "error: target `buffer`: size `lots` is not a quantity like `500Gi`\n\
@@ -163,26 +163,26 @@ fn refuses_flags_that_do_not_fit_the_target() {
     let repo = TestRepo::gitops();
     let plan_with =
         |flags: &[&'static str]| [&["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a"], flags].concat();
-    repo.refuses(
+    repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--credentials-secret", "keys"]),
         2,
         "error: failed to plan for `pxc-a/cluster1`\n\
         caused by: `--credentials-secret` needs `--endpoint`, or a rotation\n\
         hint: --action rotate\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--action", "buffer"]),
         2,
         "error: failed to plan for `pxc-a/cluster1`\n\
         caused by: target `minio-b` cannot be used for a buffer\n\
         hint: leave out --action\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--operator-version", "latest"]),
         3,
         "error: operator version `latest` is not like `1.19.0`\n",
     );
-    repo.refuses(
+    repo.assert_refuses(
         &plan_with(&["--to", "minio-b", "--operator-version", "1.9.0"]),
         3,
         "error: failed to plan for `pxc-a/cluster1`\ncaused by: operator 1.9.0 is not supported: leeward knows 1.10.0 to 1.20.0\nhint: --operator-version 1.19.0\n",

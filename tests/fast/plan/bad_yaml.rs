@@ -1,6 +1,6 @@
 //! Bad input: YAML with syntax errors, duplicate keys or unknown fields, and YAML that exhausts memory.
 
-use crate::support::gitops::{FAILOVER, failover};
+use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::TestRepo;
 
 /// A kustomization of the cluster that the tests recover.
@@ -28,7 +28,7 @@ fn repo_with_appended(path: &str, suffix: &str) -> TestRepo {
 
 #[test]
 fn refuses_a_broken_kustomization() {
-    repo_with_file(KUSTOMIZATION, "resources: [../../../base/pxc\n").refuses(
+    repo_with_file(KUSTOMIZATION, "resources: [../../../base/pxc\n").assert_refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
@@ -36,7 +36,7 @@ fn refuses_a_broken_kustomization() {
         expected ',' or ']' at line 2 column 1, while parsing a flow sequence at line 1 column 12\n\
         hint: --cluster clusters/prod-b/pxc:pxc-b/cluster1\n",
     );
-    repo_with_file(KUSTOMIZATION, "- a list\n").refuses(
+    repo_with_file(KUSTOMIZATION, "- a list\n").assert_refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
@@ -44,7 +44,7 @@ fn refuses_a_broken_kustomization() {
         a mapping of fields\n\
         hint: --cluster clusters/prod-b/pxc:pxc-b/cluster1\n",
     );
-    repo_with_appended(KUSTOMIZATION, "namespace: twice\n").refuses(
+    repo_with_appended(KUSTOMIZATION, "namespace: twice\n").assert_refuses(
         &FAILOVER,
         3,
         "error: no cluster `pxc-a/cluster1`: there are `clusters/prod-b/pxc:pxc-b/cluster1`; \
@@ -64,7 +64,7 @@ fn refuses_a_broken_cluster() {
             "spec.backup.pitr: duplicate entry with key \"storageName\" at line 71 column 7",
         ),
     ] {
-        repo_with_appended(MANIFEST, suffix).refuses(&FAILOVER, 3, &unreadable_manifest_error(cause));
+        repo_with_appended(MANIFEST, suffix).assert_refuses(&FAILOVER, 3, &unreadable_manifest_error(cause));
     }
 }
 
@@ -80,7 +80,7 @@ fn refuses_a_backup_field_of_the_wrong_type() {
     let repo = TestRepo::gitops();
     repo.replace(MANIFEST, "      enabled: true", "      enabled: sometimes");
     repo.commit("bad");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read the clusters of main\n\
@@ -91,14 +91,14 @@ fn refuses_a_backup_field_of_the_wrong_type() {
 
 #[test]
 fn refuses_a_broken_config() {
-    repo_with_file("leeward.yaml", "version: 1\ntargets: [\n").refuses(
+    repo_with_file("leeward.yaml", "version: 1\ntargets: [\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
     );
-    repo_with_appended("leeward.yaml", "    endpont: https://c\n").refuses(
+    repo_with_appended("leeward.yaml", "    endpont: https://c\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
@@ -107,13 +107,13 @@ fn refuses_a_broken_config() {
         `size`, `accessModes`, `quota` at line 15 column 5\n\
         hint: endpoint: …\n",
     );
-    repo_with_appended("leeward.yaml", "    quota: 4Ti\n").refuses(
+    repo_with_appended("leeward.yaml", "    quota: 4Ti\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.nas: duplicate entry with key \"quota\" at line 10 column 5\n",
     );
-    repo_with_appended("leeward.yaml", "cluster: {}\n").refuses(
+    repo_with_appended("leeward.yaml", "cluster: {}\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
@@ -125,24 +125,24 @@ fn refuses_a_broken_config() {
 
 #[test]
 fn refuses_a_config_with_missing_or_invalid_values() {
-    repo_with_file("leeward.yaml", "version: 2\n").refuses(
+    repo_with_file("leeward.yaml", "version: 2\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: leeward.yaml has the unknown version `2`\nhint: version: 1\n",
     );
-    repo_with_file("leeward.yaml", "").refuses(
+    repo_with_file("leeward.yaml", "").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: missing field `version`\nhint: version: 1\n",
     );
-    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: ftp}}\n").refuses(
+    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: ftp}}\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
         caused by: targets.minio-b.type: unknown variant `ftp`, expected `s3` or `filesystem` at \
         line 2 column 27\n",
     );
-    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n").refuses(
+    repo_with_file("leeward.yaml", "version: 1\ntargets: {minio-b: {type: s3, bucket: dr}}\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\n\
@@ -152,7 +152,7 @@ fn refuses_a_config_with_missing_or_invalid_values() {
     let with_password = "version: 1\n\
         targets: {minio-b: {type: s3, endpoint: 'https://key:sesame@b', bucket: dr, \
         credentialsSecret: k}}\n";
-    repo_with_file("leeward.yaml", with_password).refuses(
+    repo_with_file("leeward.yaml", with_password).assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: target `minio-b`: endpoint `https://***@b` contains a user or password, which would be committed\nhint: endpoint: https://minio.b.example:9000\n",
@@ -162,19 +162,19 @@ fn refuses_a_config_with_missing_or_invalid_values() {
 #[test]
 fn refuses_a_config_file_that_cannot_be_read() {
     let repo = TestRepo::gitops();
-    repo.refuses(
-        &failover(&["--config", "/nonexistent.yaml"]),
+    repo.assert_refuses(
+        &failover_with(&["--config", "/nonexistent.yaml"]),
         3,
         "error: failed to read config `/nonexistent.yaml`\ncaused by: no such file\nhint: --config FILE\n",
     );
-    repo.refuses(
-        &failover(&["--config", "clusters"]),
+    repo.assert_refuses(
+        &failover_with(&["--config", "clusters"]),
         3,
         "error: failed to read config `clusters`\ncaused by: it is a folder\nhint: --config FILE\n",
     );
-    std::fs::write(repo.repo().join("latin.yaml"), b"version: 1 # \xe9\n").unwrap();
-    repo.refuses(
-        &failover(&["--config", "latin.yaml"]),
+    std::fs::write(repo.path().join("latin.yaml"), b"version: 1 # \xe9\n").unwrap();
+    repo.assert_refuses(
+        &failover_with(&["--config", "latin.yaml"]),
         3,
         "error: failed to read config `latin.yaml`\ncaused by: it is not UTF-8 text\nhint: --config FILE\n",
     );
@@ -183,19 +183,19 @@ fn refuses_a_config_file_that_cannot_be_read() {
 #[test]
 fn refuses_a_broken_incident() {
     let path = "clusters/prod-a/pxc/recovery/old/incident.yaml";
-    repo_with_file(path, "apiVersion: leeward/v1\nkind: [\n").refuses(
+    repo_with_file(path, "apiVersion: leeward/v1\nkind: [\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
         caused by: did not find expected node content at line 3 column 1, while parsing a flow \
         node\n",
     );
-    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\n").refuses(
+    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\ncaused by: missing field `stage`\n",
     );
-    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\ncolour: red\n").refuses(
+    repo_with_file(path, "apiVersion: leeward/v1\nkind: Incident\nid: old\ncolour: red\n").assert_refuses(
         &FAILOVER,
         3,
         "error: failed to read `clusters/prod-a/pxc/recovery/old/incident.yaml`\n\
@@ -230,7 +230,7 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
                  caused by: line {line}: aliases make it grow by more than 1 MiB\n\
                  hint: write out the alias in line {line}\n"
             );
-            repo_with_file(path, &format!("{header}{bomb}")).refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
+            repo_with_file(path, &format!("{header}{bomb}")).assert_refuses_through(&LIMITS, &FAILOVER, 3, &stderr);
         }
     }
     let manifests = [
@@ -239,7 +239,7 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
     ];
     for (path, header) in manifests {
         for bomb in [wide_alias_bomb(), deep_alias_bomb()] {
-            let run = repo_with_file(path, &(header.to_owned() + &bomb)).run(&LIMITS, &FAILOVER, &[]);
+            let run = repo_with_file(path, &(header.to_owned() + &bomb)).leeward_through(&LIMITS, &FAILOVER, &[]);
             let expected = format!("`{path}` cannot be read: line ");
             assert!(run.code == 3 && run.stderr.contains(&expected), "{run:?}");
             assert!(run.stderr.contains("aliases make it grow by more than 1 MiB"), "{run:?}");
@@ -250,22 +250,22 @@ fn refuses_alias_bombs_within_memory_and_time_limits() {
 #[test]
 fn refuses_files_that_are_too_large_or_too_deep() {
     let large = format!("version: 1\n# {}\n", "x".repeat(1 << 20));
-    repo_with_file("leeward.yaml", &large).refuses_through(
+    repo_with_file("leeward.yaml", &large).assert_refuses_through(
         &LIMITS,
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: 1025 KiB exceed the limit of 1024 KiB\n",
     );
     let deep = format!("version: 1\ntargets: {}\n", "[".repeat(100_000));
-    repo_with_file("leeward.yaml", &deep).refuses_through(
+    repo_with_file("leeward.yaml", &deep).assert_refuses_through(
         &LIMITS,
         &FAILOVER,
         3,
         "error: failed to read config `leeward.yaml`\ncaused by: line 2: recursion limit exceeded\n",
     );
-    TestRepo::gitops().refuses_through(
+    TestRepo::gitops().assert_refuses_through(
         &LIMITS,
-        &failover(&["--config", "/dev/zero"]),
+        &failover_with(&["--config", "/dev/zero"]),
         3,
         "error: failed to read config `/dev/zero`\ncaused by: it has more than 1 MiB\nhint: --config FILE\n",
     );
@@ -277,8 +277,8 @@ fn a_flow_style_components_list_falls_back_to_a_patch() {
     let repo = repo_with_appended(KUSTOMIZATION, "components: [../../../extra]\n");
     repo.write("extra/kustomization.yaml", component);
     repo.commit("extra");
-    repo.refuses(
-        &failover(&["--activation", "component"]),
+    repo.assert_refuses(
+        &failover_with(&["--activation", "component"]),
         3,
         "error: cannot add a line to `components` without changing the rest of the file\nhint: --activation auto\n",
     );

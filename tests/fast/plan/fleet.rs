@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::support::repo::{TestRepo, build};
+use crate::support::repo::{TestRepo, kustomize_build};
 use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
 
 const CLUSTER_COUNT: usize = 24;
@@ -49,7 +49,7 @@ fn count_builds_for_one_file(cluster_count: usize) -> [usize; 2] {
 
     let protect = repo.leeward(&["propose", "-v", "--storage", "old", "--to", "new"]).success();
     repo.merge("leeward/old-1122/protect");
-    assert_eq!(build(&repo.repo().join("eu")).matches("name: daily-old-1122").count(), cluster_count);
+    assert_eq!(kustomize_build(&repo.path().join("eu")).matches("name: daily-old-1122").count(), cluster_count);
 
     let rerun = repo.leeward(&["plan", "-v", "--incident", "old-1122", "--format", "json"]).success();
     assert_eq!(rerun.json()["files"], serde_json::json!([]));

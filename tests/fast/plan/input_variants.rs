@@ -98,8 +98,8 @@ fn reads_a_config_with_utf_16_crlf_and_the_yml_extension() {
     let text = repo.read("leeward.yaml") + "clusters: {cluster1: {binlogsEmpty: true}}\n";
     let text = text.replace('\n', "\r\n");
     let utf16: Vec<u8> = format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect();
-    std::fs::remove_file(repo.repo().join("leeward.yaml")).unwrap();
-    std::fs::write(repo.repo().join("leeward.yml"), utf16).unwrap();
+    std::fs::remove_file(repo.path().join("leeward.yaml")).unwrap();
+    std::fs::write(repo.path().join("leeward.yml"), utf16).unwrap();
 
     let plan = ["plan", "--all", "--storage", "minio-a", "--to", "minio-b", "--format", "json"];
     let with_flag = repo.leeward(&[&plan[..], &["--config", "leeward.yml"]].concat());
@@ -111,12 +111,12 @@ fn reads_a_config_with_utf_16_crlf_and_the_yml_extension() {
     repo.write("leeward.yaml", &text);
     repo.commit("two of them");
     let stderr = "error: there are two configs: `leeward.yaml`, `leeward.yml`\nhint: --config leeward.yaml\n";
-    repo.refuses(&plan[..6], 3, stderr);
+    repo.assert_refuses(&plan[..6], 3, stderr);
 }
 
 #[test]
 fn a_size_without_a_unit_is_refused_with_a_hint() {
-    TestRepo::gitops().refuses(
+    TestRepo::gitops().assert_refuses(
         &["plan", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--action", "buffer", "--size", "500"],
         3,
         "error: target `buffer`: size `500` means 500 bytes, too little for a backup\nhint: --size 500Gi\n",
@@ -137,7 +137,7 @@ fn refuses_an_argo_cd_directory_source() {
     let plan =
         ["plan", "--storage", "minio-a", "--endpoint", "https://c", "--bucket", "dr", "--credentials-secret", "k"];
     for flags in [&[][..], &["--create-kustomization"]] {
-        repo.refuses(
+        repo.assert_refuses(
             &[&plan[..], flags].concat(),
             3,
             "error: failed to read the clusters of main\n\

@@ -1,6 +1,6 @@
 //! Repository layouts: plain folders, files outside a root, and the choice of how to activate an overlay.
 
-use crate::support::gitops::{FAILOVER, failover};
+use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{TestRepo, files_below};
 
 /// The branch that [`FAILOVER`] creates.
@@ -9,12 +9,12 @@ const BRANCH: &str = "leeward/minio-a-1122/protect";
 /// Returns the example repository with one root of plain manifests. A non-empty `owner` replaces its Flux Kustomization.
 fn repo_with_plain_folder(owner: &str) -> TestRepo {
     let repo = TestRepo::gitops();
-    std::fs::remove_dir_all(repo.repo().join("clusters/prod-b")).unwrap();
-    std::fs::remove_file(repo.repo().join("flux/pxc-b.yaml")).unwrap();
-    std::fs::remove_file(repo.repo().join("clusters/prod-a/pxc/kustomization.yaml")).unwrap();
+    std::fs::remove_dir_all(repo.path().join("clusters/prod-b")).unwrap();
+    std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
+    std::fs::remove_file(repo.path().join("clusters/prod-a/pxc/kustomization.yaml")).unwrap();
     let manifest =
         repo.read("base/pxc/cluster.yaml").replace("  name: cluster1\n", "  name: cluster1\n  namespace: pxc-a\n");
-    std::fs::remove_dir_all(repo.repo().join("base")).unwrap();
+    std::fs::remove_dir_all(repo.path().join("base")).unwrap();
     repo.write("clusters/prod-a/pxc/cluster.yaml", &manifest);
     repo.write("clusters/prod-a/pxc/more/config.yaml", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: more}\n");
     if !owner.is_empty() {
@@ -40,7 +40,7 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
         (APPLICATION, "Argo CD `Application argocd/pxc-a`", &["cluster.yaml"]),
     ] {
         let repo = repo_with_plain_folder(owner);
-        repo.refuses(
+        repo.assert_refuses(
             &FAILOVER,
             3,
             &format!(
@@ -48,7 +48,7 @@ fn creates_a_kustomization_of_the_deployed_files_only_with_the_flag() {
                  {controller} applies its manifests as they are\nhint: --create-kustomization\n"
             ),
         );
-        let run = repo.leeward(&failover(&["--create-kustomization"]));
+        let run = repo.leeward(&failover_with(&["--create-kustomization"]));
         run.assert_clean_exit();
         let kustomization = repo.show(BRANCH, "clusters/prod-a/pxc/kustomization.yaml");
         for file in ["cluster.yaml", "more/config.yaml"] {
@@ -98,24 +98,24 @@ fn reads_outside_of_the_root_only_where_the_controller_would() {
     let flux = repo.leeward(&FAILOVER);
     flux.assert_clean_exit();
 
-    let strict = repo.leeward(&failover(&["--load-restrictor", "root-only"]));
+    let strict = repo.leeward(&failover_with(&["--load-restrictor", "root-only"]));
     assert_eq!(strict.code, 3, "{strict:?}");
     assert!(strict.stderr.contains("failed to build `clusters/prod-a/pxc`"), "{strict:?}");
 
     repo.write("flux/pxc-a.yaml", APPLICATION);
     repo.commit("argo");
-    assert_eq!(repo.leeward(&failover(&["--incident", "argo"])).code, 3);
-    let loose = repo.leeward(&failover(&["--incident", "argo", "--load-restrictor", "none"]));
+    assert_eq!(repo.leeward(&failover_with(&["--incident", "argo"])).code, 3);
+    let loose = repo.leeward(&failover_with(&["--incident", "argo", "--load-restrictor", "none"]));
     loose.assert_clean_exit();
 }
 
 #[test]
 fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     let repo = TestRepo::gitops();
-    let component = repo.leeward_details(&failover(&["--incident", "plain"]));
+    let component = repo.leeward_details(&failover_with(&["--incident", "plain"]));
     assert!(component.stdout.contains("  active by a line in the root's `components`\n"), "{component:?}");
 
-    let append = repo.leeward_details(&failover(&["--incident", "append", "--activation", "append"]));
+    let append = repo.leeward_details(&failover_with(&["--incident", "append", "--activation", "append"]));
     assert!(append.stdout.contains("active by the patch at the end of the root's `patches`\n"), "{append:?}");
 
     let file = "clusters/prod-a/pxc/kustomization.yaml";
@@ -126,11 +126,11 @@ fn falls_back_to_an_appended_patch_if_a_component_is_overridden() {
     repo.append(file, later_step);
     repo.commit("a patch that wins");
 
-    let fallback = repo.leeward_details(&failover(&["--incident", "climbed"]));
+    let fallback = repo.leeward_details(&failover_with(&["--incident", "climbed"]));
     fallback.assert_clean_exit();
     assert!(fallback.stdout.contains("active by the patch at the end of the root's `patches`, since"), "{fallback:?}");
 
-    let forced = repo.leeward(&failover(&["--incident", "stuck", "--activation", "component"]));
+    let forced = repo.leeward(&failover_with(&["--incident", "stuck", "--activation", "component"]));
     assert_eq!((forced.code, forced.stdout.as_str()), (3, ""), "{forced:?}");
     assert!(
         forced.stderr.contains("`patches` (clusters/prod-a/pxc/kustomization.yaml:6) overrides the patch"),
@@ -149,7 +149,7 @@ fn names_the_overriding_field_if_no_activation_works() {
         fieldPaths: [spec.backup.schedule.0.storageName]\n";
     repo.append(file, later_step);
     repo.commit("a replacement that wins");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: `PerconaXtraDBCluster pxc-a/cluster1` would have `\"minio-b-weekly\"` at \
@@ -162,7 +162,7 @@ fn names_the_overriding_field_if_no_activation_works() {
 #[test]
 fn the_out_flag_writes_the_same_files_as_a_proposal() {
     let repo = TestRepo::gitops();
-    let out = repo.top().join("out");
+    let out = repo.temp_dir().join("out");
     let before = repo.snapshot();
     let args = [
         "plan",

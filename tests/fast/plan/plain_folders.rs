@@ -157,7 +157,7 @@ fn refuses_folders_that_a_kustomization_might_change() {
 fn refuses_links_to_files_outside_the_folder() {
     for (controller, reason) in [(UNKNOWN, "symbolic link"), (FLUX, "symbolic link"), (ARGO, "a file outside `eu`")] {
         let repo = create_sites(controller);
-        symlink("../shared/extra.yaml", repo.repo().join("eu/extra.yaml")).unwrap();
+        symlink("../shared/extra.yaml", repo.path().join("eu/extra.yaml")).unwrap();
         commit_file(&repo, "shared/extra.yaml", &config_map("extra"));
         assert_refused(&repo, reason);
     }

@@ -61,14 +61,14 @@ fn a_utf_16_kustomization_keeps_its_encoding() {
     let repo = TestRepo::gitops();
     let text = repo.read(KUSTOMIZATION);
     let utf16 = |text: &str| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>();
-    std::fs::write(repo.repo().join(KUSTOMIZATION), utf16(&text)).unwrap();
+    std::fs::write(repo.path().join(KUSTOMIZATION), utf16(&text)).unwrap();
     repo.commit("saved on Windows");
 
     let run = repo.leeward(&FAILOVER);
     run.assert_clean_exit();
 
     repo.git(&["checkout", "-q", "leeward/minio-a-1122/protect"]);
-    let edited = std::fs::read(repo.repo().join(KUSTOMIZATION)).unwrap();
+    let edited = std::fs::read(repo.path().join(KUSTOMIZATION)).unwrap();
     let added = "components: # added by leeward\n  - \"recovery/minio-a-1122\"\n";
     assert_eq!(edited, utf16(&(text + added)));
 }

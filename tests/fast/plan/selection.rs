@@ -1,6 +1,6 @@
 //! Selecting clusters and storages with `--cluster`, `--all`, `--exclude` and `--only-storage`.
 
-use crate::support::gitops::failover;
+use crate::support::gitops::failover_with;
 use crate::support::repo::{Run, TestRepo};
 use crate::support::two_sites::TwoSites;
 
@@ -90,7 +90,7 @@ fn a_refusal_of_one_cluster_suggests_a_command_for_the_others() {
         "propose --storage minio-a --to minio-b --reason 'disk'\\''s gone' --cluster \
             clusters/prod-a/pxc:pxc-a/cluster1"
     );
-    let run = Run::of(&mut repo.shell_command(&format!("leeward {hint}")));
+    let run = Run::from_command(&mut repo.shell_command(&format!("leeward {hint}")));
     run.assert_clean_exit();
     assert!(repo.git(&["log", "-1", "--format=%B", "leeward/minio-a-1122/protect"]).contains("disk's gone"));
 }
@@ -118,7 +118,7 @@ fn an_unknown_namespace_is_shown_as_a_dash_and_not_written() {
 #[test]
 fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
     let repo = TestRepo::gitops();
-    let run = repo.leeward(&failover(&["--only-storage"]));
+    let run = repo.leeward(&failover_with(&["--only-storage"]));
     assert_eq!(run.code, 3);
     assert!(
         run.stderr.contains("pitr-left-behind") && run.stderr.ends_with("hint: leave out --only-storage\n"),
@@ -130,7 +130,7 @@ fn only_storage_is_refused_while_binlogs_stay_on_the_endpoint() {
         "      enabled: false\n      storageName: minio-a-binlogs",
     );
     repo.commit("no binlogs");
-    let run = repo.leeward(&failover(&["--only-storage"]));
+    let run = repo.leeward(&failover_with(&["--only-storage"]));
     run.assert_clean_exit();
     assert!(run.stdout.contains("\nMove the backups of pxc-a/cluster1 from minio-a to"), "{run:?}");
 }

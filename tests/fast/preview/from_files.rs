@@ -92,7 +92,7 @@ fn a_comment_only_change_is_no_difference() {
     let live = LIVE_OBJECTS.replace("size: 5", "size: 3");
     let (before, rest) = live.split_once("      temporary:\n").unwrap();
     let after: Vec<&str> = rest.lines().skip_while(|line| line.starts_with("       ")).collect();
-    std::fs::write(repo.top().join("live.yaml"), format!("{before}{}\n", after.join("\n"))).unwrap();
+    std::fs::write(repo.temp_dir().join("live.yaml"), format!("{before}{}\n", after.join("\n"))).unwrap();
     repo.git(&["checkout", "-q", "-b", "comment"]);
     let text = repo.read("clusters/prod-a/pxc/kustomization.yaml");
     repo.write("clusters/prod-a/pxc/kustomization.yaml", &format!("# Who may change this: dba\n{text}"));
@@ -291,14 +291,14 @@ fn a_merge_changes_nothing_if_flux_follows_a_tag() {
 fn refuses_live_files_that_hold_no_objects() {
     let repo = repo_with_proposal();
     let hint = "hint: kubectl get KIND -A -o json --show-managed-fields\n";
-    let empty = repo.top().join("empty");
+    let empty = repo.temp_dir().join("empty");
     std::fs::create_dir(&empty).unwrap();
     for (name, text, reason) in [
         ("none.yaml", "", "it has no object"),
         ("odd.yaml", "a: 1\n", "it has an entry without `kind` or `metadata.name`"),
         ("broken.json", "{\"kind\":", "it is not JSON: EOF while parsing a value at line 1 column 8"),
     ] {
-        std::fs::write(repo.top().join(name), text).unwrap();
+        std::fs::write(repo.temp_dir().join(name), text).unwrap();
 
         let run = repo.leeward(&["preview", "--head", BRANCH, "--live", &format!("../{name}")]);
         let expected = format!("error: failed to read live objects from `../{name}`\ncaused by: {reason}\n{hint}");
@@ -359,6 +359,6 @@ fn live_files_conflict_with_cluster_flags() {
 
     // A flag takes precedence over a conflicting environment variable.
     let args = ["preview", "--live", "../live.yaml", "--head", BRANCH, "--cluster", "pxc-a/cluster1"];
-    let run = repo.leeward_with(&args, &[("LEEWARD_CONTEXT", "a")]);
+    let run = repo.leeward_with_env(&args, &[("LEEWARD_CONTEXT", "a")]);
     assert_eq!((run.code, run.stderr.as_str()), (1, ""));
 }

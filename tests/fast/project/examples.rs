@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::support::repo::{TestRepo, build, copy, files_below, variable};
+use crate::support::repo::{TestRepo, copy_dir, env_var, files_below, kustomize_build};
 
 /// The kustomization of each example before leeward edits it.
 const INITIAL_KUSTOMIZATION: &str = "apiVersion: kustomize.config.k8s.io/v1beta1
@@ -92,8 +92,8 @@ fn overlays() -> PathBuf {
 /// Runs the commands of an example in a new repository, and returns the files of its folder.
 fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
     let repo = TestRepo::empty();
-    copy(&overlays().join("gitops/base"), &repo.repo().join("gitops/base"));
-    std::fs::copy(overlays().join("gitops/leeward.yaml"), repo.repo().join("leeward.yaml")).unwrap();
+    copy_dir(&overlays().join("gitops/base"), &repo.path().join("gitops/base"));
+    std::fs::copy(overlays().join("gitops/leeward.yaml"), repo.path().join("leeward.yaml")).unwrap();
     repo.write(&format!("{}/kustomization.yaml", example.folder), INITIAL_KUSTOMIZATION);
     repo.commit("first");
     for args in example.runs {
@@ -102,7 +102,7 @@ fn render_example(example: &Example) -> BTreeMap<PathBuf, Vec<u8>> {
         let stage = if args.contains(&"resume") { "resume" } else { "protect" };
         repo.git(&["merge", "-q", "--ff-only", &format!("leeward/minio-a-1122/{stage}")]);
     }
-    files_below(&repo.repo().join(example.folder))
+    files_below(&repo.path().join(example.folder))
 }
 
 #[test]
@@ -110,7 +110,7 @@ fn the_examples_are_up_to_date() {
     for example in &EXAMPLES {
         let folder = overlays().join(example.folder);
         let rendered = render_example(example);
-        if variable("LEEWARD_UPDATE").is_some() {
+        if env_var("LEEWARD_UPDATE").is_some() {
             drop(std::fs::remove_dir_all(&folder));
             for (path, bytes) in &rendered {
                 std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
@@ -145,6 +145,11 @@ fn the_examples_build_with_the_expected_settings() {
 #[test]
 fn kustomize_builds_the_examples_identically() {
     for example in &EXAMPLES {
-        assert_eq!(build_with_leeward(example), build(&overlays().join(example.folder)), "{}", example.folder);
+        assert_eq!(
+            build_with_leeward(example),
+            kustomize_build(&overlays().join(example.folder)),
+            "{}",
+            example.folder
+        );
     }
 }

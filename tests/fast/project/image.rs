@@ -17,7 +17,7 @@ exec env -i HOME=/tmp PATH=/usr/bin:/bin LEEWARD_NOW=2026-11-22T10:00:00Z "$chro
 fn run_in_image(root: &Path, command: &[&str]) -> Run {
     let mut unshare = Command::new("unshare");
     unshare.args(["--mount", "sh", "-c", ENTER_IMAGE, "sh", root.to_str().unwrap()]).args(command);
-    let run = Run::of(&mut unshare);
+    let run = Run::from_command(&mut unshare);
     let is_refused = run.code == 125 || run.stderr.starts_with("unshare: ");
     assert!(!is_refused, "this test needs root, with permission to create a mount namespace: {run:?}");
     run
@@ -27,15 +27,15 @@ fn run_in_image(root: &Path, command: &[&str]) -> Run {
 #[ignore = "needs root, unshare, chroot and ldd"]
 fn leeward_works_in_the_image_as_an_unprivileged_user() {
     let repo = TestRepo::empty();
-    let folder = repo.top().join("image");
-    let root = repo.top().join("root");
+    let folder = repo.temp_dir().join("image");
+    let root = repo.temp_dir().join("root");
 
     let mut rootfs = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/.github/image/rootfs"));
-    let built = Run::of(rootfs.args([Path::new(env!("CARGO_BIN_EXE_leeward")), &folder]));
+    let built = Run::from_command(rootfs.args([Path::new(env!("CARGO_BIN_EXE_leeward")), &folder]));
     assert_eq!(built.code, 0, "{built:?}");
 
     std::fs::create_dir(&root).unwrap();
-    let tar = Run::of(Command::new("tar").arg("-xpf").arg(folder.join("rootfs.tar")).arg("-C").arg(&root));
+    let tar = Run::from_command(Command::new("tar").arg("-xpf").arg(folder.join("rootfs.tar")).arg("-C").arg(&root));
     assert_eq!(tar.code, 0, "{tar:?}");
 
     let version = run_in_image(&root, &["leeward", "--version"]);

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use leeward::model::config::Config;
 
-use crate::support::repo::variable;
+use crate::support::repo::env_var;
 
 /// The commands whose help has a snapshot. The empty one is `leeward` itself.
 const COMMANDS: [&[&str]; 12] = [
@@ -38,7 +38,7 @@ fn leeward(args: &[&str]) -> String {
 
 /// Compares `text` with a file. With `LEEWARD_UPDATE`, writes the file first.
 fn assert_snapshot(path: &Path, text: &str) {
-    if variable("LEEWARD_UPDATE").is_some() {
+    if env_var("LEEWARD_UPDATE").is_some() {
         std::fs::create_dir_all(path.parent().unwrap()).unwrap();
         std::fs::write(path, text).unwrap();
     }

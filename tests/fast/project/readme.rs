@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use regex::Regex;
 
-use crate::support::repo::{TestRepo, files_below, variable};
+use crate::support::repo::{TestRepo, env_var, files_below};
 
 fn project_path(path: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join(path)
@@ -38,7 +38,7 @@ fn replay_sessions(page: &str) -> String {
         ("overlays/live/prod-a.yaml", "live-prod-a.yaml"),
         ("tests/fixtures/logs/seen/EndpointUnreachable/aws-refused-1.19.txt", "backup.log"),
     ] {
-        std::fs::copy(project_path(from), repo.top().join(to)).unwrap();
+        std::fs::copy(project_path(from), repo.temp_dir().join(to)).unwrap();
     }
     let mut parts = page.split("```console\n");
     let mut out = parts.next().unwrap().to_owned();
@@ -60,7 +60,7 @@ fn console_blocks_show_the_real_output() {
     for page in with_sessions {
         let replayed = replay_sessions(&read(&page));
         // Other tests read the pages concurrently, so do not rewrite an unchanged one.
-        if variable("LEEWARD_UPDATE").is_some() && replayed != read(&page) {
+        if env_var("LEEWARD_UPDATE").is_some() && replayed != read(&page) {
             std::fs::write(&page, &replayed).unwrap();
         }
         let documented = read(&page);

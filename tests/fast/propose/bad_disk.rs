@@ -8,7 +8,7 @@ use crate::support::repo::{Run, TestRepo};
 
 /// Runs a shell line that must succeed.
 fn sh(repo: &TestRepo, line: &str) {
-    let run = Run::of(Command::new("sh").current_dir(repo.repo()).args(["-ec", line]));
+    let run = Run::from_command(Command::new("sh").current_dir(repo.path()).args(["-ec", line]));
     assert_eq!(run.code, 0, "{line}: {run:?}");
 }
 
@@ -16,7 +16,7 @@ fn sh(repo: &TestRepo, line: &str) {
 fn reports_a_locked_branch() {
     let repo = TestRepo::gitops();
     repo.write(".git/refs/heads/leeward/minio-a-1122/protect.lock", "");
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         4,
         "error: failed to move branch `leeward/minio-a-1122/protect`\n\
@@ -30,7 +30,7 @@ fn reports_a_locked_branch() {
 fn reports_a_conflicting_branch_name() {
     let repo = TestRepo::gitops();
     repo.git(&["branch", "leeward"]);
-    repo.refuses(
+    repo.assert_refuses(
         &FAILOVER,
         3,
         "error: failed to prepare `leeward/minio-a-1122/protect`\ncaused by: branch `leeward/minio-a-1122/protect` cannot exist beside branch `leeward`\nhint: git branch -m leeward kept-leeward\n",
@@ -41,20 +41,20 @@ fn reports_a_conflicting_branch_name() {
 fn reports_a_read_only_repository() {
     let repo = TestRepo::gitops();
     let mut wrapper: Vec<&str> = Vec::new();
-    if std::fs::metadata(repo.top()).unwrap().uid() == 0 {
+    if std::fs::metadata(repo.temp_dir()).unwrap().uid() == 0 {
         // Root ignores permission bits, so run as `nobody`.
         sh(&repo, "chmod 755 .. && chown -R 65534:65534 .");
         wrapper = vec!["setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"];
     }
     sh(&repo, "find .git -type d -exec chmod a-w {} +");
-    repo.refuses_through(
+    repo.assert_refuses_through(
         &wrapper,
         &FAILOVER,
         4,
         "error: failed to prepare `leeward/minio-a-1122/protect`\ncaused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\ncaused by: permission denied: cannot write to `@/repo/.git/objects`\nhint: chmod -R u+w @/repo/.git/objects\n",
     );
     sh(&repo, "find .git -type d -exec chmod u+w {} +");
-    let run = repo.run(&wrapper, &FAILOVER, &[]);
+    let run = repo.leeward_through(&wrapper, &FAILOVER, &[]);
     run.assert_clean_exit();
 }
 
@@ -62,7 +62,7 @@ fn reports_a_read_only_repository() {
 fn reports_an_exceeded_file_size_limit() {
     let repo = TestRepo::gitops();
     let limits = ["sh", "-c", "trap '' XFSZ; ulimit -f 0; exec \"$@\"", "sh"];
-    repo.refuses_through(
+    repo.assert_refuses_through(
         &limits,
         &FAILOVER,
         4,
@@ -77,15 +77,15 @@ fn reports_an_exceeded_file_size_limit() {
 fn reports_a_full_disk_and_leaves_the_repository_intact() {
     let repo = TestRepo::gitops();
     let before = repo.git(&["for-each-ref"]);
-    let small = repo.top().join("small");
+    let small = repo.temp_dir().join("small");
     std::fs::create_dir(&small).unwrap();
-    let mount = Run::of(Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "tmpfs"]).arg(&small));
+    let mount = Run::from_command(Command::new("unshare").args(["-m", "mount", "-t", "tmpfs", "tmpfs"]).arg(&small));
     assert_eq!(mount.code, 0, "this test needs root, to mount a tmpfs: {mount:?}");
 
     // Copy the repository to a small tmpfs, fill that, run leeward, and copy the result to `after`.
     let line = "mount -t tmpfs -o size=2m tmpfs ../small && cp -a . ../small/repo && cd ../small/repo \
         && (cat /dev/zero > ../fill || true) 2>&- ; \"$@\"; code=$?; rm ../fill; cp -a . ../../after; exit $code";
-    let run = repo.run(&["unshare", "-m", "sh", "-c", line, "sh"], &FAILOVER, &[]);
+    let run = repo.leeward_through(&["unshare", "-m", "sh", "-c", line, "sh"], &FAILOVER, &[]);
     assert_eq!((run.code, run.stdout.as_str()), (4, ""), "{run:?}");
     assert_eq!(
         run.stderr,
@@ -93,7 +93,7 @@ fn reports_a_full_disk_and_leaves_the_repository_intact() {
          caused by: failed to write the object of `clusters/prod-a/pxc/kustomization.yaml`\n\
          caused by: failed to write out file: No space left on device\n"
     );
-    let after = repo.top().join("after");
+    let after = repo.temp_dir().join("after");
     let refs = repo.git(&["-C", after.to_str().unwrap(), "for-each-ref"]);
     assert_eq!(refs, before);
     repo.git(&["-C", after.to_str().unwrap(), "fsck", "--strict"]);

@@ -81,7 +81,7 @@ fn cleanup_writes_the_overlay_into_an_unshared_manifest() {
     assert!(changed.ends_with("31 insertions(+), 3 deletions(-)"), "{changed}");
     assert!(repo.read(UNSHARED_MANIFEST).starts_with("# What every cluster of ours has in common.\n"));
 
-    assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
+    assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
     let kustomization = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nnamespace: pxc-a\nresources:\n  - cluster.yaml\n";
     assert_eq!(repo.read("clusters/prod-a/pxc/kustomization.yaml"), kustomization);
 }
@@ -97,7 +97,7 @@ fn cleanup_adds_a_patch_instead_of_editing_a_shared_manifest() {
     assert_eq!((build_backup_spec(&repo), repo.read("base/pxc/cluster.yaml")), (before, base));
     let patch = repo.read("clusters/prod-a/pxc/backup-minio-b.yaml");
     assert!(patch.starts_with("# Where the backups of pxc-a/cluster1 go,"), "{patch}");
-    assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
+    assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
 }
 
 #[test]
@@ -172,7 +172,7 @@ fn a_move_that_a_failover_superseded_can_be_cleaned_up() {
         run.assert_clean_exit();
         assert_eq!(build_backup_spec(&repo), before);
     }
-    assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
+    assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn one_failback_undoes_two_consecutive_failovers() {
     for (from, to, hour) in [("minio-a", "minio-b", 1), ("minio-b-daily", "minio-c", 2)] {
         let args = ["propose", "--storage", from, "--to", to, "--incident", to];
         let now = format!("2026-11-22T0{hour}:00:00Z");
-        let run = repo.leeward_with(&[&args[..], &cluster].concat(), &[("LEEWARD_NOW", &now)]);
+        let run = repo.leeward_with_env(&[&args[..], &cluster].concat(), &[("LEEWARD_NOW", &now)]);
         run.assert_clean_exit();
         repo.fast_forward(&format!("leeward/{to}/protect"));
         repo.git(&["branch", "-q", "-d", &format!("leeward/{to}/protect")]);
@@ -221,7 +221,7 @@ fn one_failback_undoes_a_buffer_and_a_failover() {
     let merge_at_hour = |hour: u8, args: &[&str]| {
         let now = format!("2026-11-22T0{hour}:00:00Z");
         let args = [&["propose", "--cluster", "pxc-a/cluster1"], args].concat();
-        let run = repo.leeward_with(&args, &[("LEEWARD_NOW", &now)]);
+        let run = repo.leeward_with_env(&args, &[("LEEWARD_NOW", &now)]);
         run.assert_clean_exit();
         let branch = repo.git(&["for-each-ref", "--format=%(refname:short)", "refs/heads/leeward"]);
         repo.fast_forward(&branch);
@@ -290,7 +290,7 @@ fn cleanup_of_a_second_failover_also_ends_the_first() {
             after["storages"] = before["storages"].clone();
         }
         assert_eq!(after, before);
-        assert!(!repo.repo().join("clusters/prod-a/pxc/recovery").exists());
+        assert!(!repo.path().join("clusters/prod-a/pxc/recovery").exists());
         assert!(repo.leeward(&["status"]).stdout.starts_with("No open incident"));
     }
 }
@@ -320,7 +320,7 @@ fn clusters_of_one_name_in_two_namespaces_are_cleaned_up_together() {
         let repo = TestRepo::gitops();
         repo.write("clusters/all/kustomization.yaml", "resources:\n  - ../prod-a/pxc\n  - ../prod-b/pxc\n");
         repo.replace("flux/pxc-a.yaml", "clusters/prod-a/pxc", "clusters/all");
-        std::fs::remove_file(repo.repo().join("flux/pxc-b.yaml")).unwrap();
+        std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
         if is_unshared {
             for folder in ["clusters/prod-a/pxc", "clusters/prod-b/pxc"] {
                 repo.write(&format!("{folder}/cluster.yaml"), &repo.read("base/pxc/cluster.yaml"));
@@ -355,12 +355,12 @@ fn refuses_to_end_an_unmerged_incident_or_to_clean_up_directly() {
     let repo = TestRepo::gitops();
     let error = "error: no incident is merged, so nothing has to come home or to be cleaned up\nhint: leeward status\n";
     for stage in ["failback", "cleanup"] {
-        repo.refuses(&["propose", "--stage", stage], 2, error);
+        repo.assert_refuses(&["propose", "--stage", stage], 2, error);
     }
-    repo.refuses(&["propose", "--stage", "failback", "--storage", "minio-a"], 2, error);
+    repo.assert_refuses(&["propose", "--stage", "failback", "--storage", "minio-a"], 2, error);
 
     let direct = "error: stage cleanup changes files, not the cluster\nhint: leave out --direct\n";
-    repo_after_move(unshare_base).refuses(&["plan", "--stage", "cleanup", "--direct"], 3, direct);
+    repo_after_move(unshare_base).assert_refuses(&["plan", "--stage", "cleanup", "--direct"], 3, direct);
 }
 
 #[test]

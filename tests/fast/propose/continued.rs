@@ -1,6 +1,6 @@
 //! Running `propose` again for an open incident, also after users changed its branch or the base; and signed commits.
 
-use crate::support::gitops::{FAILOVER, failover};
+use crate::support::gitops::{FAILOVER, failover_with};
 use crate::support::repo::{Run, TestRepo};
 
 /// The branch that [`FAILOVER`] creates.
@@ -16,7 +16,7 @@ fn repo_with_proposal() -> TestRepo {
 
 /// Runs leeward two days later, when a new incident would get another id. The details name the continued incident.
 fn run_later(repo: &TestRepo, args: &[&str]) -> Run {
-    repo.leeward_with(args, &[("LEEWARD_NOW", "2026-11-24T10:00:00Z"), ("LEEWARD_DETAILS", "1")])
+    repo.leeward_with_env(args, &[("LEEWARD_NOW", "2026-11-24T10:00:00Z"), ("LEEWARD_DETAILS", "1")])
 }
 
 /// Asserts that a run continued the existing incident instead of opening a new one.
@@ -66,7 +66,7 @@ fn continues_a_merged_incident() {
 fn continues_an_incident_of_a_remote_branch() {
     let repo = repo_with_proposal();
     let other = TestRepo::empty();
-    other.git(&["remote", "add", "origin", repo.repo().to_str().unwrap()]);
+    other.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
     other.git(&["fetch", "-q", "origin"]);
     other.git(&["checkout", "-q", "main"]);
 
@@ -75,7 +75,7 @@ fn continues_an_incident_of_a_remote_branch() {
     let tip = repo.rev_parse(BRANCH);
     assert!(run.stdout.starts_with(&format!("already proposed: {} on origin/{BRANCH}\n", &tip[..7])), "{run:?}");
 
-    let run = run_later(&other, &failover(&["--retention", "3"]));
+    let run = run_later(&other, &failover_with(&["--retention", "3"]));
     assert_continued(&run);
     assert_eq!(other.rev_parse(&format!("{BRANCH}^")), tip);
 }
@@ -157,7 +157,7 @@ fn an_overlay_that_no_longer_fits_the_manifests_is_rendered_again() {
 fn refuses_an_id_of_another_action() {
     let args =
         ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-a", "--to", "nas", "--incident", "minio-a-1122"];
-    repo_with_proposal().refuses(
+    repo_with_proposal().assert_refuses(
         &[&args[..], &["--action", "buffer"]].concat(),
         3,
         "error: incident `minio-a-1122` is a failover, not a buffer\nhint: leave out --incident\n",
@@ -176,7 +176,7 @@ fn keeps_user_commits_on_the_branch_unless_they_edit_the_overlay() {
     assert_continued(&run);
     assert_eq!(repo.rev_parse(BRANCH), tip);
 
-    let run = run_later(&repo, &failover(&["--retention", "3"]));
+    let run = run_later(&repo, &failover_with(&["--retention", "3"]));
     assert_continued(&run);
     assert_eq!(repo.rev_parse(&format!("{BRANCH}^")), tip);
     assert_eq!(repo.show(BRANCH, "docs/incident.md"), "who was called\n");
@@ -243,8 +243,8 @@ fn merges_the_base_only_if_it_changed_a_proposed_file() {
 #[test]
 fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
     let repo = TestRepo::gitops();
-    let key = repo.top().join("key");
-    let keygen = Run::of(repo.command("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key));
+    let key = repo.temp_dir().join("key");
+    let keygen = Run::from_command(repo.command("ssh-keygen").args(["-q", "-t", "ed25519", "-N", "", "-f"]).arg(&key));
     assert_eq!(keygen.code, 0, "{keygen:?}");
     for (name, value) in [("gpg.format", "ssh"), ("user.signingkey", key.to_str().unwrap()), ("commit.gpgsign", "true")]
     {
@@ -252,13 +252,13 @@ fn signs_according_to_the_git_config_unless_a_flag_overrides_it() {
     }
     let is_signed = |branch: &str| repo.git(&["cat-file", "commit", branch]).contains("-----BEGIN SSH SIGNATURE-----");
     for (incident, flags, signed) in [("as-set", &[][..], true), ("never", &["--no-sign"], false)] {
-        let run = repo.leeward(&[&failover(&["--incident", incident])[..], flags].concat());
+        let run = repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat());
         run.assert_clean_exit();
         assert_eq!(is_signed(&format!("leeward/{incident}/protect")), signed);
     }
     repo.git(&["config", "commit.gpgsign", "false"]);
     for (incident, flags, signed) in [("unset", &[][..], false), ("always", &["--sign"], true)] {
-        repo.leeward(&[&failover(&["--incident", incident])[..], flags].concat()).success();
+        repo.leeward(&[&failover_with(&["--incident", incident])[..], flags].concat()).success();
         assert_eq!(is_signed(&format!("leeward/{incident}/protect")), signed);
     }
 }

@@ -254,7 +254,7 @@ fn flux_variables_are_kept_or_reported_as_replaced() {
             assert_eq!(spec["pitr"]["enabled"], "${PITR}");
             assert_eq!(spec["storages"]["second-site"]["nodeSelector"]["pool"], "${POOL}");
             assert!(output.matches("variable-replaced").count() == 1 && output.contains("`LOGS`"), "{output}");
-            assert_eq!(sites.repo.repo().join("eu/backup-second-site.yaml").exists(), is_shared);
+            assert_eq!(sites.repo.path().join("eu/backup-second-site.yaml").exists(), is_shared);
         }
     }
 }

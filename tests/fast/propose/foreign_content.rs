@@ -107,7 +107,7 @@ fn the_id_of_a_reverted_incident_is_not_reused() {
     repo.git(&["merge", "-q", "--no-ff", "-m", "merge", "leeward/minio-a-1122/protect"]);
     repo.git(&["revert", "-m", "1", "--no-edit", "HEAD"]);
 
-    let run = repo.leeward_with(&ALL, &[("LEEWARD_NOW", "2026-11-22T20:00:00Z")]);
+    let run = repo.leeward_with_env(&ALL, &[("LEEWARD_NOW", "2026-11-22T20:00:00Z")]);
     assert_eq!(run.code, 0, "{run:?}");
     assert!(run.stdout.contains("on leeward/minio-a-1122-2/protect\n"), "{}", run.stdout);
 }
@@ -147,7 +147,7 @@ fn a_rotation_changes_only_storages_with_the_same_secret() {
 #[test]
 fn a_root_without_a_controller_is_reported_and_left_out() {
     let repo = TestRepo::gitops();
-    std::fs::remove_file(repo.repo().join("flux/pxc-b.yaml")).unwrap();
+    std::fs::remove_file(repo.path().join("flux/pxc-b.yaml")).unwrap();
     repo.commit("deployed from elsewhere");
 
     let run = repo.leeward(&ALL);

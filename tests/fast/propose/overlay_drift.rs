@@ -4,7 +4,7 @@ use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::support::kube_api::{backup_list, pxc_path, serve_json};
-use crate::support::repo::build;
+use crate::support::repo::kustomize_build;
 use crate::support::two_sites::{CLUSTER, MANIFEST, TwoSites};
 
 const KUSTOMIZATION: &str = "eu/kustomization.yaml";
@@ -21,7 +21,7 @@ fn resume_failover(activation: &str) -> TwoSites {
 
 /// Builds `eu` and returns `spec.backup` of the cluster in a namespace.
 fn build_spec_in(sites: &TwoSites, namespace: &str) -> Value {
-    let text = build(&sites.repo.repo().join("eu"));
+    let text = kustomize_build(&sites.repo.path().join("eu"));
     let mut objects = serde_yaml::Deserializer::from_str(&text).map(|document| Value::deserialize(document).unwrap());
     objects.find(|object| object["metadata"]["namespace"] == namespace).unwrap()["spec"]["backup"].take()
 }
@@ -189,7 +189,7 @@ fn old_binlogs_stay_for_a_backup_on_a_storage_that_is_still_in_use() {
         "spec": {"pxcCluster": "db", "storageName": "old"},
         "status": {"state": "Succeeded"},
     });
-    let cluster = serde_yaml::from_str(&build(&sites.repo.repo().join("eu"))).unwrap();
+    let cluster = serde_yaml::from_str(&kustomize_build(&sites.repo.path().join("eu"))).unwrap();
     let responses = [
         (pxc_path("shop", "perconaxtradbclusterbackups", ""), backup_list(&[backup])),
         (pxc_path("shop", "perconaxtradbclusters", "db"), cluster),

@@ -1,6 +1,6 @@
 //! `--push`, `--push-to` and `--pr` with a remote that is a local bare repository and has no forge.
 
-use crate::support::action::{output, step};
+use crate::support::action::{action_command, action_output};
 use crate::support::repo::{Run, TestRepo, search_path_with_leeward};
 
 const FAILOVER: [&str; 7] = ["propose", "--all", "--storage", "minio-a", "--to", "minio-b", "--no-sign"];
@@ -8,10 +8,9 @@ const FAILOVER: [&str; 7] = ["propose", "--all", "--storage", "minio-a", "--to",
 pub(crate) const BRANCH: &str = "leeward/minio-a-1122/protect";
 
 /// Returns the example repository with the remote `origin` in `../remote.git`.
-// RENAME: repo_with_remote
-pub(crate) fn remote() -> TestRepo {
+pub(crate) fn repo_with_remote() -> TestRepo {
     let repo = TestRepo::gitops();
-    let bare = repo.top().join("remote.git");
+    let bare = repo.temp_dir().join("remote.git");
     repo.git(&["init", "-q", "--bare", "-b", "main", bare.to_str().unwrap()]);
     repo.git(&["remote", "add", "origin", bare.to_str().unwrap()]);
     repo.git(&["push", "-q", "-u", "origin", "main"]);
@@ -24,37 +23,37 @@ pub(crate) fn propose(repo: &TestRepo, flags: &[&str]) -> Run {
 }
 
 /// Returns the commit id of a branch on `origin`, or an empty string if the branch does not exist.
-// RENAME: remote_tip
-pub(crate) fn tip(repo: &TestRepo, branch: &str) -> String {
+pub(crate) fn remote_tip(repo: &TestRepo, branch: &str) -> String {
     let listed = repo.git(&["ls-remote", "origin", &format!("refs/heads/{branch}")]);
     listed.split('\t').next().unwrap_or_default().to_owned()
 }
 
 #[test]
 fn pushes_the_branch_and_writes_nothing_the_second_time() {
-    let repo = remote();
+    let repo = repo_with_remote();
     let first = propose(&repo, &["--push"]);
     first.assert_clean_exit();
-    let commit = tip(&repo, BRANCH);
+    let commit = remote_tip(&repo, BRANCH);
     assert!(first.stdout.ends_with(&format!("\nNext: leeward preview --head {BRANCH}\n")), "{first:?}");
     assert!(first.stdout.starts_with(&format!("committed {} on {BRANCH}\npushed    origin {BRANCH}\n", &commit[..7])));
 
-    let again = repo.leeward_with(&[&FAILOVER[..], &["--push"]].concat(), &[("LEEWARD_NOW", "2026-11-24T10:00:00Z")]);
+    let again =
+        repo.leeward_with_env(&[&FAILOVER[..], &["--push"]].concat(), &[("LEEWARD_NOW", "2026-11-24T10:00:00Z")]);
     assert_eq!(again.code, 0, "{again:?}");
     assert!(again.stdout.contains(&format!("already proposed: {} on {BRANCH}\npushed ", &commit[..7])));
-    assert_eq!(tip(&repo, BRANCH), commit);
+    assert_eq!(remote_tip(&repo, BRANCH), commit);
 }
 
 #[test]
 fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
-    let repo = remote();
+    let repo = repo_with_remote();
     propose(&repo, &["--push"]);
     repo.write("later.md", "the base moved\n");
     repo.commit("later");
     repo.git(&["push", "-q", "origin", "main"]);
 
-    let url = format!("file://{}/remote.git", repo.top().display());
-    let clone = repo.top().join("clone");
+    let url = format!("file://{}/remote.git", repo.temp_dir().display());
+    let clone = repo.temp_dir().join("clone");
     let clone = clone.to_str().unwrap();
     repo.git(&["clone", "-q", "--depth", "1", &url, clone]);
 
@@ -72,21 +71,21 @@ fn a_shallow_clone_must_be_deepened_to_continue_a_branch() {
 
 #[test]
 fn push_to_commits_directly_to_the_base_branch() {
-    let repo = remote();
+    let repo = repo_with_remote();
     let first = propose(&repo, &["--push-to", "main"]);
     assert_eq!(first.code, 0, "{first:?}");
-    let commit = tip(&repo, "main");
+    let commit = remote_tip(&repo, "main");
     assert!(first.stdout.contains(&format!("committed {} on main\npushed    origin main\n", &commit[..7])));
-    assert_eq!(tip(&repo, BRANCH), "");
+    assert_eq!(remote_tip(&repo, BRANCH), "");
 
     let again = propose(&repo, &["--push-to", "main"]);
     assert!(again.stdout.contains(&format!("in the base already: {} on origin/main\n", &commit[..7])), "{again:?}");
-    assert_eq!(tip(&repo, "main"), commit);
+    assert_eq!(remote_tip(&repo, "main"), commit);
 }
 
 #[test]
 fn the_branch_stays_pushed_if_the_remote_has_no_forge() {
-    let repo = remote();
+    let repo = repo_with_remote();
     let run = propose(&repo, &["--pr"]);
     assert_eq!(run.code, 4, "{run:?}");
     assert!(run.stdout.contains(&format!("pushed    origin {BRANCH}\n")));
@@ -96,13 +95,13 @@ fn the_branch_stays_pushed_if_the_remote_has_no_forge() {
          error: the remote is a local folder or not an address, so it has no forge\n\
          hint: git remote set-url origin https://HOST/OWNER/NAME.git\n"
     );
-    assert_eq!(tip(&repo, BRANCH), repo.rev_parse(BRANCH));
+    assert_eq!(remote_tip(&repo, BRANCH), repo.rev_parse(BRANCH));
 }
 
 #[test]
 fn the_local_commit_stays_if_the_remote_is_unreachable() {
-    let repo = remote();
-    std::fs::remove_dir_all(repo.top().join("remote.git")).unwrap();
+    let repo = repo_with_remote();
+    std::fs::remove_dir_all(repo.temp_dir().join("remote.git")).unwrap();
     let run = propose(&repo, &["--push"]);
     assert_eq!(run.code, 4, "{run:?}");
     let commit = repo.rev_parse(BRANCH);
@@ -113,20 +112,20 @@ fn the_local_commit_stays_if_the_remote_is_unreachable() {
 
 #[test]
 fn writes_github_outputs_and_a_step_summary() {
-    let repo = remote();
-    let output_file = repo.top().join("output");
-    let summary = repo.top().join("summary");
+    let repo = repo_with_remote();
+    let output_file = repo.temp_dir().join("output");
+    let summary = repo.temp_dir().join("summary");
     let variables = [
         ("GITHUB_OUTPUT", output_file.to_str().unwrap()),
         ("GITHUB_STEP_SUMMARY", summary.to_str().unwrap()),
         ("LEEWARD_PUSH", "true"),
     ];
-    let run = repo.leeward_with(&FAILOVER, &variables);
+    let run = repo.leeward_with_env(&FAILOVER, &variables);
     assert_eq!(run.code, 0, "{run:?}");
 
     let outputs = std::fs::read_to_string(&output_file).unwrap();
     let delimiter = outputs.lines().next().unwrap().strip_prefix("branch<<").unwrap().to_owned();
-    let commit = tip(&repo, BRANCH);
+    let commit = remote_tip(&repo, BRANCH);
     assert_eq!(
         outputs.replace(&delimiter, "X"),
         format!(
@@ -136,21 +135,21 @@ fn writes_github_outputs_and_a_step_summary() {
     );
     assert!(std::fs::read_to_string(&summary).unwrap().starts_with("## Failover: incident minio-a-1122"));
 
-    let refused = repo.leeward_with(&["propose", "--all", "--storage", "none", "--to", "minio-b"], &variables);
+    let refused = repo.leeward_with_env(&["propose", "--all", "--storage", "none", "--to", "minio-b"], &variables);
     assert_eq!(refused.code, 3, "{refused:?}");
     assert!(std::fs::read_to_string(&output_file).unwrap().contains("exit-meaning<<"));
 }
 
 #[test]
 fn refuses_to_publish_unpushed_commits_of_the_base() {
-    let repo = remote();
+    let repo = repo_with_remote();
     repo.write("private.md", "not yet for others\n");
     repo.commit("private");
 
     let refused = propose(&repo, &["--push", "--base", "HEAD"]);
     let stderr = "error: `HEAD` is not on `origin`; pushing would publish it too\nhint: --base origin/main\n";
     assert_eq!((refused.code, refused.stdout.as_str(), refused.stderr.as_str()), (3, "", stderr));
-    assert_eq!(tip(&repo, BRANCH), "");
+    assert_eq!(remote_tip(&repo, BRANCH), "");
 
     let run = propose(&repo, &["--push", "--base", "main"]);
     run.assert_clean_exit();
@@ -159,7 +158,7 @@ fn refuses_to_publish_unpushed_commits_of_the_base() {
 
 #[test]
 fn another_remote_gets_a_branch_that_starts_from_its_own_default() {
-    let repo = remote();
+    let repo = repo_with_remote();
     repo.add_remote("second");
     repo.write("later.md", "for the first remote alone\n");
     repo.commit("later");
@@ -168,14 +167,14 @@ fn another_remote_gets_a_branch_that_starts_from_its_own_default() {
     let run = propose(&repo, &["--push", "--remote", "second"]);
     run.assert_clean_exit();
     assert_eq!(repo.git(&["rev-list", "--count", &format!("second/main..second/{BRANCH}")]), "1");
-    assert_eq!(tip(&repo, BRANCH), "");
+    assert_eq!(remote_tip(&repo, BRANCH), "");
 }
 
 /// Pipelines check out with `git init` and `git fetch`, which does not record `origin/HEAD`.
 #[test]
 fn starts_from_the_default_branch_of_the_remote() {
     let repo = TestRepo::gitops();
-    let bare = repo.top().join("remote.git");
+    let bare = repo.temp_dir().join("remote.git");
     repo.git(&["init", "-q", "--bare", "-b", "trunk", bare.to_str().unwrap()]);
     repo.git(&["remote", "add", "origin", bare.to_str().unwrap()]);
     repo.write("trunk.md", "what is deployed\n");
@@ -193,7 +192,7 @@ fn starts_from_the_default_branch_of_the_remote() {
 
 #[test]
 fn refuses_flags_that_do_not_go_together() {
-    let repo = remote();
+    let repo = repo_with_remote();
     for (flags, message) in [
         (&["--pr", "--push-to", "main"][..], "the argument '--push-to' cannot be used with '--pr'"),
         (&["--push", "--draft"], "the argument '--draft' needs '--pr'"),
@@ -207,7 +206,7 @@ fn refuses_flags_that_do_not_go_together() {
     let unknown = propose(&repo, &["--push", "--remote", "fork"]);
     assert_eq!((unknown.code, unknown.stdout.as_str()), (3, ""), "{unknown:?}");
     assert!(unknown.stderr.contains("there is no remote `fork`"));
-    assert_eq!(tip(&repo, BRANCH), "");
+    assert_eq!(remote_tip(&repo, BRANCH), "");
 }
 
 #[test]
@@ -233,14 +232,14 @@ fn plan_suggests_a_pull_request_only_for_a_remote_on_a_forge() {
 
 #[test]
 fn the_github_action_proposes_and_sets_its_outputs() {
-    let repo = remote();
+    let repo = repo_with_remote();
     let mut bash = repo.command_in_repo("bash");
-    bash.env("PATH", search_path_with_leeward()).env("GITHUB_OUTPUT", repo.top().join("outputs"));
+    bash.env("PATH", search_path_with_leeward()).env("GITHUB_OUTPUT", repo.temp_dir().join("outputs"));
     let inputs = [("storage", "minio-a"), ("to", "minio-b"), ("token", "canary-token")];
-    let run = Run::of(&mut step("propose", &inputs, bash));
+    let run = Run::from_command(&mut action_command("propose", &inputs, bash));
 
     // The remote has no forge, so the push succeeds and the pull request fails.
-    assert_eq!((run.code, tip(&repo, BRANCH).is_empty()), (4, false), "{run:?}");
+    assert_eq!((run.code, remote_tip(&repo, BRANCH).is_empty()), (4, false), "{run:?}");
     assert!(!format!("{run:?}").contains("canary"), "{run:?}");
 
     // Workflow commands are disabled while leeward prints. The action's own annotations follow.
@@ -256,8 +255,8 @@ fn the_github_action_proposes_and_sets_its_outputs() {
     let rest: Vec<String> = lines[resumed + 2..].iter().map(command_name).collect();
     assert_eq!(rest, ["warning title=retention-frozen", "notice title=leeward"], "{run:?}");
 
-    let outputs = std::fs::read_to_string(repo.top().join("outputs")).unwrap();
+    let outputs = std::fs::read_to_string(repo.temp_dir().join("outputs")).unwrap();
     let names = ["branch", "commit", "pull-request-url", "operation", "exit-meaning"];
-    let values = names.map(|name| output(&outputs, name).unwrap());
-    assert_eq!(values, [BRANCH, &tip(&repo, BRANCH), "", "none", "outside"]);
+    let values = names.map(|name| action_output(&outputs, name).unwrap());
+    assert_eq!(values, [BRANCH, &remote_tip(&repo, BRANCH), "", "none", "outside"]);
 }

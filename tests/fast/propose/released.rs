@@ -11,7 +11,7 @@ fn repo_from_release() -> TestRepo {
     let repo = TestRepo::empty();
     let fixtures = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/fixtures/released");
     for file in ["diagnosis.json", "verdict.json"] {
-        std::fs::copy(fixtures.join(file), repo.top().join(file)).unwrap();
+        std::fs::copy(fixtures.join(file), repo.temp_dir().join(file)).unwrap();
     }
     repo.git(&["pull", "-q", fixtures.join("repository.bundle").to_str().unwrap(), "main"]);
     repo

@@ -57,9 +57,9 @@ fn verdict(repo: &TestRepo, patch: &Value) -> String {
 
 /// Proposes the resume stage with a patched verdict. Asks for details, which name the proof.
 pub(crate) fn resume_with_verdict(repo: &TestRepo, patch: &Value) -> Run {
-    std::fs::write(repo.top().join("verdict.json"), verdict(repo, patch)).unwrap();
+    std::fs::write(repo.temp_dir().join("verdict.json"), verdict(repo, patch)).unwrap();
     let args = [&PROPOSE_RESUME[..], &["--verdict", "../verdict.json"]].concat();
-    repo.leeward_with(&args, &[("LEEWARD_NOW", "2026-11-22T10:30:00Z"), ("LEEWARD_DETAILS", "1")])
+    repo.leeward_with_env(&args, &[("LEEWARD_NOW", "2026-11-22T10:30:00Z"), ("LEEWARD_DETAILS", "1")])
 }
 
 #[test]
@@ -128,8 +128,8 @@ fn rejects_a_verdict_for_another_cluster_incident_time_or_backup() {
 
     let with_other_backup =
         [&PROPOSE_RESUME[..], &["--verdict", "../verdict.json", "--confirmed-backup", "other"]].concat();
-    std::fs::write(repo.top().join("verdict.json"), verdict(&repo, &json!({}))).unwrap();
-    let run = repo.leeward_with(&with_other_backup, &[("LEEWARD_NOW", "2026-11-22T10:30:00Z")]);
+    std::fs::write(repo.temp_dir().join("verdict.json"), verdict(&repo, &json!({}))).unwrap();
+    let run = repo.leeward_with_env(&with_other_backup, &[("LEEWARD_NOW", "2026-11-22T10:30:00Z")]);
     assert!(run.stderr.contains("is for Backup `leeward-minio-a-1122-1`, not for `other`\n"), "{run:?}");
 }
 
@@ -206,26 +206,30 @@ fn refuses_invalid_verdict_files() {
     let create_hint = "hint: leeward verify --incident ID --test-backup --verdict-out FILE\n";
     let args_with_verdict = |file: &'static str| [&PROPOSE_RESUME[..], &["--verdict", file]].concat();
     let context = "error: failed to read verdict";
-    repo.refuses(&args_with_verdict("nope"), 3, &format!("{context} `nope`\ncaused by: no such file\n{create_hint}"));
+    repo.assert_refuses(
+        &args_with_verdict("nope"),
+        3,
+        &format!("{context} `nope`\ncaused by: no such file\n{create_hint}"),
+    );
 
-    std::fs::write(repo.repo().join("latin"), b"caf\xe9").unwrap();
-    repo.refuses(
+    std::fs::write(repo.path().join("latin"), b"caf\xe9").unwrap();
+    repo.assert_refuses(
         &args_with_verdict("latin"),
         3,
         &format!("{context} `latin`\ncaused by: it is not UTF-8 text\n{create_hint}"),
     );
 
-    std::fs::write(repo.repo().join("other"), verdict(&repo, &json!({"kind": "Plan"}))).unwrap();
+    std::fs::write(repo.path().join("other"), verdict(&repo, &json!({"kind": "Plan"}))).unwrap();
     let hint = "hint: leeward verify --verdict-out FILE\n";
     let message = "it is `Plan` of version `1`, not `Verdict` of version `1`";
-    repo.refuses(&args_with_verdict("other"), 3, &format!("{context} `other`\ncaused by: {message}\n{hint}"));
+    repo.assert_refuses(&args_with_verdict("other"), 3, &format!("{context} `other`\ncaused by: {message}\n{hint}"));
 
-    std::fs::write(repo.repo().join("name"), verdict(&repo, &json!({"backup": {"name": "Not A Name"}}))).unwrap();
+    std::fs::write(repo.path().join("name"), verdict(&repo, &json!({"backup": {"name": "Not A Name"}}))).unwrap();
     let message = "`backup/name` `Not A Name` is not a name Kubernetes accepts";
-    repo.refuses(&args_with_verdict("name"), 3, &format!("{context} `name`\ncaused by: {message}\n{hint}"));
+    repo.assert_refuses(&args_with_verdict("name"), 3, &format!("{context} `name`\ncaused by: {message}\n{hint}"));
 
-    std::fs::write(repo.repo().join("large"), vec![b' '; (4 << 20) + 1]).unwrap();
-    repo.refuses(
+    std::fs::write(repo.path().join("large"), vec![b' '; (4 << 20) + 1]).unwrap();
+    repo.assert_refuses(
         &args_with_verdict("large"),
         3,
         &format!("{context} `large`\ncaused by: it has more than 4 MiB\n{create_hint}"),

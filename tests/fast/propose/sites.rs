@@ -21,7 +21,8 @@ impl DeployedSites {
 
         let eu = FakeKubeApi::start(Vec::new());
         let us = FakeKubeApi::start(Vec::new());
-        std::fs::write(repo.top().join("kubeconfig"), merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()])).unwrap();
+        std::fs::write(repo.temp_dir().join("kubeconfig"), merge_kubeconfigs([eu.kubeconfig(), us.kubeconfig()]))
+            .unwrap();
 
         let sites = Self { repo, eu, us };
         sites.deploy();
@@ -46,7 +47,7 @@ impl DeployedSites {
     #[track_caller]
     fn run(&self, code: i32, line: &str) -> Run {
         let args: Vec<&str> = line.split_whitespace().collect();
-        let run = self.repo.leeward_with(&args, &[("KUBECONFIG", "../kubeconfig")]);
+        let run = self.repo.leeward_with_env(&args, &[("KUBECONFIG", "../kubeconfig")]);
         assert_eq!(run.code, code, "{line}: {run:?}");
         run
     }
@@ -111,7 +112,7 @@ fn naming_one_root_does_not_hide_the_other_site() {
 #[test]
 fn cleanup_does_not_trust_an_empty_list_from_a_server_without_the_cluster() {
     let sites = DeployedSites::after_resume(CONTEXTS);
-    sites.us.play(|_, objects| objects.clear());
+    sites.us.before_request(|_, objects| objects.clear());
 
     sites.merge("cleanup", "");
 
@@ -205,7 +206,7 @@ fn a_configured_context_replaces_the_current_one() {
 
     assert!(sites.run(0, "backups --cluster us:shop/db --copy-to new").stdout.contains("--context=us"));
     sites.run(3, "backups --cluster usa:shop/db");
-    assert_eq!(sites.eu.asked(), Vec::<String>::new());
+    assert_eq!(sites.eu.request_lines(), Vec::<String>::new());
 }
 
 #[test]
@@ -219,7 +220,7 @@ fn preview_compares_each_root_with_its_own_site() {
 
     let both = sites.json(1, "preview --head leeward/outage/protect");
     assert_eq!(both["roots"].as_array().unwrap().len(), 2);
-    assert!(sites.us.was_asked("perconaxtradbclusters/db"));
+    assert!(sites.us.received("perconaxtradbclusters/db"));
 }
 
 #[test]
@@ -266,7 +267,7 @@ fn a_cluster_without_a_namespace_can_be_named_as_it_is_printed() {
     sites.run(0, "plan --storage old --cluster -/db");
     // The lookup is by name in all namespaces, which the fake API server answers with an empty list.
     sites.run(3, "backups --cluster -/db");
-    assert!(sites.eu.was_asked("/v1/perconaxtradbclusters"));
+    assert!(sites.eu.received("/v1/perconaxtradbclusters"));
 }
 
 #[test]
@@ -274,7 +275,7 @@ fn a_context_in_the_environment_does_not_make_plan_read_a_cluster() {
     let sites = DeployedSites::after_failover("");
     let plan = ["plan", "--stage", "resume", "--cluster", "eu:shop/db", "--confirmed-backup", "new"];
 
-    let run = sites.repo.leeward_with(&plan, &[("LEEWARD_CONTEXT", "missing")]);
+    let run = sites.repo.leeward_with_env(&plan, &[("LEEWARD_CONTEXT", "missing")]);
 
     assert_eq!(run.code, 0, "{run:?}");
 }
@@ -291,7 +292,7 @@ fn status_works_with_an_invalid_config() {
 #[test]
 fn an_unreachable_site_fails_a_cleanup_only_if_the_context_flag_names_it() {
     let sites = DeployedSites::after_resume(CONTEXTS);
-    sites.us.down(true);
+    sites.us.set_down(true);
 
     assert!(sites.run(4, "plan --stage cleanup --context us").stderr.contains("`us:shop/db`"));
     sites.merge("cleanup", "--kubeconfig ../kubeconfig");

@@ -163,7 +163,7 @@ fn an_old_proposal_is_abandoned_even_if_an_earlier_stage_is_merged() {
     assert_quiet_success(&repo.leeward(&resume));
 
     let later = [("LEEWARD_NOW", "2026-12-19T10:00:00Z")];
-    let run = repo.leeward_with(&["status", "--format", "json"], &later);
+    let run = repo.leeward_with_env(&["status", "--format", "json"], &later);
     let incident = &incidents(&run)[0];
     let message = "in main since ID; leeward/minio-a-1122/resume is proposed and unchanged for 27 d";
     assert_eq!(incident["standing"], "in-base");
@@ -171,7 +171,7 @@ fn an_old_proposal_is_abandoned_even_if_an_earlier_stage_is_merged() {
     assert_eq!(incident["proposed"]["is_abandoned"], true);
     assert_eq!(incident["next"], "leeward preview --head leeward/minio-a-1122/resume");
 
-    let run = repo.leeward_with(&["status"], &later);
+    let run = repo.leeward_with_env(&["status"], &later);
     assert!(run.stdout.contains("  protect, resume abandoned  "), "{run:?}");
 }
 
@@ -212,7 +212,7 @@ fn a_rotation_that_nothing_includes_has_no_effect() {
 #[test]
 fn a_proposal_is_abandoned_after_a_week_without_changes() {
     let repo = repo_with_proposal();
-    let run = repo.leeward_with(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")]);
+    let run = repo.leeward_with_env(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")]);
     let incident = &incidents(&run)[0];
     assert_eq!((&incident["standing"], &incident["age_seconds"]), (&"abandoned".into(), &691_200.into()));
     assert_eq!(incident["fact"], "proposed on leeward/minio-a-1122/protect and unchanged for 8 d, not in main");
@@ -220,10 +220,10 @@ fn a_proposal_is_abandoned_after_a_week_without_changes() {
     // leeward does not suggest deleting the branch, which may be the only copy of someone's work.
     assert_eq!(incident["next"], "leeward preview --head leeward/minio-a-1122/protect");
     let other = TestRepo::empty();
-    other.git(&["remote", "add", "origin", repo.repo().to_str().unwrap()]);
+    other.git(&["remote", "add", "origin", repo.path().to_str().unwrap()]);
     other.git(&["fetch", "-q", "origin"]);
     other.git(&["checkout", "-q", "main"]);
-    let run = other.leeward_with(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")]);
+    let run = other.leeward_with_env(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-11-30T10:00:00Z")]);
     assert_eq!(incidents(&run)[0]["next"], "leeward preview --head origin/leeward/minio-a-1122/protect");
 }
 
@@ -232,7 +232,7 @@ fn a_second_failover_supersedes_the_first_incident() {
     let repo = repo_with_merged_proposal();
     let second = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
 
-    let run = repo.leeward_with(&second, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
+    let run = repo.leeward_with_env(&second, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
     assert_quiet_success(&run);
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-b-daily-1123/protect"]);
@@ -254,7 +254,7 @@ fn a_failover_supersedes_an_unfinished_move() {
     assert_quiet_success(&repo.leeward(&[&FAILOVER[..], &["--action", "move"]].concat()));
 
     repo.git(&["merge", "-q", "--ff-only", PROTECT_BRANCH]);
-    let run = repo.leeward_with(&FAILOVER, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
+    let run = repo.leeward_with_env(&FAILOVER, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
     assert_quiet_success(&run);
 
     repo.git(&["merge", "-q", "--ff-only", "leeward/minio-a-1123/protect"]);
@@ -280,13 +280,13 @@ fn incidents_can_be_filtered_by_cluster_or_id() {
     assert_eq!(status_rows(&repo, &["--cluster", "pxc-b/cluster1"], 0), all[1..]);
     assert_eq!(status_rows(&repo, &["--incident", "minio-a-1122"], 0), all[..1]);
 
-    repo.refuses(
+    repo.assert_refuses(
         &["status", "--incident", "nope"],
         3,
         "error: no incident `nope` in the base or on a branch of leeward (known: `minio-a-1122`, `minio-a-1122-2`)\n\
          hint: --incident minio-a-1122\n",
     );
-    TestRepo::gitops().refuses(
+    TestRepo::gitops().assert_refuses(
         &["status", "--incident", "nope"],
         3,
         "error: no incident `nope` in the base or on a branch of leeward\nhint: leave out --incident\n",
@@ -317,7 +317,7 @@ fn the_suggested_command_keeps_the_cluster_filter() {
 #[test]
 fn distinguishes_an_unknown_cluster_from_one_without_incidents() {
     let repo = repo_with_merged_proposal();
-    repo.refuses(
+    repo.assert_refuses(
         &["status", "--cluster", "TYPO"],
         3,
         "error: no cluster `TYPO` in the base or in an incident (known: `clusters/prod-a/pxc:pxc-a/cluster1`, \

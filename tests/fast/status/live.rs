@@ -66,7 +66,7 @@ fn details_show_the_cluster_state_its_backups_and_missed_runs() {
     ];
     serve_json(&repo, bodies);
     let args = ["status", "--kubeconfig", "../kubeconfig", "--context", "prod-a"];
-    let run = repo.leeward_with(&args, &[("LEEWARD_NOW", "2026-11-26T09:00:00Z"), ("LEEWARD_DETAILS", "1")]);
+    let run = repo.leeward_with_env(&args, &[("LEEWARD_NOW", "2026-11-26T09:00:00Z"), ("LEEWARD_DETAILS", "1")]);
     assert_quiet_success(&run);
 
     let head = repo.git(&["rev-parse", "--short=7", "HEAD"]);

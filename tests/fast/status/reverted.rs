@@ -54,7 +54,7 @@ fn a_reverted_incident_is_listed_for_a_month_even_without_its_branch() {
     let message = "it was in main; ID `Revert \"backup: failover of pxc-a/cluster1 from minio-a to minio-b, stage protect\"` removed it";
     assert_status(&repo, "taken-out", message, DIAGNOSE);
 
-    let run = repo.leeward_with(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-12-23T10:00:00Z")]);
+    let run = repo.leeward_with_env(&["status", "--format", "json"], &[("LEEWARD_NOW", "2026-12-23T10:00:00Z")]);
     assert_eq!(incidents(&run), Vec::<Value>::new());
 }
 

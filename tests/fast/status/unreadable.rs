@@ -89,7 +89,7 @@ fn an_unreadable_file_fails_the_run_but_other_incidents_are_listed() {
     assert!(run.stderr.starts_with(&format!("error: {message}")), "{run:?}");
     assert!(run.stderr.ends_with("hint: git log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n"), "{run:?}");
 
-    let path = repo.repo();
+    let path = repo.path();
     let elsewhere = repo.leeward(&["status", "--repo", path.to_str().unwrap()]);
     let hint = format!("hint: git -C {} log -- clusters/prod-b/pxc/recovery/odd/incident.yaml\n", path.display());
     assert!(elsewhere.stderr.ends_with(&hint), "{elsewhere:?}");
@@ -143,7 +143,7 @@ fn a_failed_build_is_reported_and_its_incident_is_listed() {
 #[test]
 fn refuses_a_missing_repository_or_revision() {
     let repo = TestRepo::gitops();
-    let elsewhere = repo.top().join("elsewhere");
+    let elsewhere = repo.temp_dir().join("elsewhere");
     std::fs::create_dir(&elsewhere).unwrap();
 
     let run = repo.leeward(&["status", "--repo", elsewhere.to_str().unwrap()]);

@@ -6,8 +6,10 @@
 use serde_json::{Value, json};
 
 use super::helpers::{ReportedCheck, find_check};
-use crate::support::kube_api::path_of;
-use crate::support::merged_incident::{IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, kustomization, live, source};
+use crate::support::kube_api::object_path;
+use crate::support::merged_incident::{
+    IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, applied_cluster, flux_kustomization, flux_source,
+};
 use crate::support::repo::TestRepo;
 
 /// Runs `verify` once and returns a check in which commit ids are replaced by `MERGE`, `OURS` and `BASE`.
@@ -25,7 +27,7 @@ fn commit_before_merge(fixture: &IncidentFixture) -> String {
 fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
     let fixture = IncidentFixture::applied();
     let old = commit_before_merge(&fixture);
-    fixture.api.put(kustomization(&old));
+    fixture.api.put(flux_kustomization(&old));
     let name = "Flux `Kustomization flux-system/pxc-a`";
     let expected = format!("waiting: {name}: it applied main@sha1:BASE, which does not have the change");
     masked_check(&fixture, "applied").assert_summary(&expected).assert_hint("--reconcile");
@@ -43,14 +45,14 @@ fn a_ready_kustomization_at_an_older_revision_is_waited_for() {
 fn a_suspended_kustomization_fails_with_a_hint_to_resume_it() {
     let fixture = IncidentFixture::applied();
     let old = commit_before_merge(&fixture);
-    let mut object = kustomization(&old);
+    let mut object = flux_kustomization(&old);
     object["spec"]["suspend"] = true.into();
     fixture.api.put(object);
     let expected = "failed: Flux `Kustomization flux-system/pxc-a` is suspended; it applied main@sha1:BASE, which does not have the change";
     let hint = "flux resume kustomization pxc-a --namespace flux-system";
     masked_check(&fixture, "applied").assert_summary(expected).assert_hint(hint);
 
-    let mut object = kustomization(&fixture.repo.rev_parse("main"));
+    let mut object = flux_kustomization(&fixture.repo.rev_parse("main"));
     object["spec"]["suspend"] = true.into();
     fixture.api.put(object);
     assert_eq!(masked_check(&fixture, "applied").outcome, "passed", "it applied the change before the suspension");
@@ -99,7 +101,7 @@ fn a_flux_error_is_quoted_and_its_reason_decides_the_outcome() {
             "it applied main@sha1:BASE, which does not have the change; DependencyNotReady: dependency 'a' is not ready",
         ),
     ] {
-        let mut object = kustomization(&old);
+        let mut object = flux_kustomization(&old);
         object["status"]["lastAttemptedRevision"] = format!("main@sha1:{new}").into();
         object["status"]["conditions"] =
             json!([{"type": "Ready", "status": "False", "reason": reason, "message": message}]);
@@ -116,7 +118,7 @@ fn a_password_in_a_controller_message_is_masked() {
     let mut fixture = IncidentFixture::applied();
     fixture.repo.enable_details();
     let old = commit_before_merge(&fixture);
-    fixture.api.put(kustomization(&old));
+    fixture.api.put(flux_kustomization(&old));
     fixture.api.change(SOURCE_PATH, |source| {
         source["status"] = json!({
             "artifact": {"revision": format!("main@sha1:{old}")},
@@ -137,7 +139,7 @@ fn a_password_in_a_controller_message_is_masked() {
 #[test]
 fn a_revision_that_the_clone_lacks_needs_a_fetch() {
     let fixture = IncidentFixture::applied();
-    fixture.api.put(kustomization(&"f".repeat(40)));
+    fixture.api.put(flux_kustomization(&"f".repeat(40)));
     let expected =
         "cannot-tell: Flux `Kustomization flux-system/pxc-a` applied main@sha1:fffffff, which is not in this clone";
     masked_check(&fixture, "applied").assert_summary(expected).assert_hint("git fetch");
@@ -158,7 +160,7 @@ fn the_cluster_is_compared_with_git_even_if_the_kustomization_is_forbidden() {
 #[test]
 fn a_missing_kustomization_suggests_another_context() {
     let fixture = IncidentFixture::applied();
-    fixture.api.play(|_, objects| drop(objects.remove(KUSTOMIZATION_PATH)));
+    fixture.api.before_request(|_, objects| drop(objects.remove(KUSTOMIZATION_PATH)));
     let expected =
         "failed: `Kustomization flux-system/pxc-a`, which applies this root according to Git, is not on this cluster";
     masked_check(&fixture, "applied").assert_summary(expected).assert_hint("--context NAME");
@@ -176,7 +178,7 @@ fn a_kustomization_with_another_path_than_in_git_fails() {
 #[test]
 fn a_manual_edit_of_the_cluster_fails_although_the_revision_is_applied() {
     let fixture = IncidentFixture::applied();
-    let mut object = live(&fixture.repo, "main");
+    let mut object = applied_cluster(&fixture.repo, "main");
     object["spec"]["backup"]["pitr"]["enabled"] = true.into();
     object["spec"]["backup"]["storages"].as_object_mut().unwrap().remove("minio-b-weekly");
     fixture.api.put(object);
@@ -204,12 +206,12 @@ fn argo_fixture() -> IncidentFixture {
             "metadata": {"name": "pxc-a", "namespace": "argocd"},
             "spec": spec,
         });
-        std::fs::remove_file(repo.repo().join("flux/pxc-a.yaml")).unwrap();
+        std::fs::remove_file(repo.path().join("flux/pxc-a.yaml")).unwrap();
         repo.write("argo/pxc-a.yaml", &object.to_string());
         repo.commit("Argo CD");
     });
     fixture.merge();
-    fixture.api.put(live(&fixture.repo, "main"));
+    fixture.api.put(applied_cluster(&fixture.repo, "main"));
     fixture
 }
 
@@ -232,7 +234,7 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
             object["spec"][name.as_str()] = value.clone();
         }
     }
-    let path = path_of(&object);
+    let path = object_path(&object);
     assert!(path.ends_with("/applications/pxc-a"));
 
     fixture.api.put(object);
@@ -242,7 +244,7 @@ fn put_application(fixture: &IncidentFixture, status: &Value, overrides: &Value)
 fn create_hydrated_commit(repo: &TestRepo, source_commit: &str) -> String {
     repo.write("hydrator.metadata", &json!({"drySha": source_commit}).to_string());
     let blob = repo.git(&["hash-object", "-w", "hydrator.metadata"]);
-    std::fs::remove_file(repo.repo().join("hydrator.metadata")).unwrap();
+    std::fs::remove_file(repo.path().join("hydrator.metadata")).unwrap();
     repo.git(&["read-tree", "--empty"]);
     repo.git(&["update-index", "--add", "--cacheinfo", &format!("100644,{blob},hydrator.metadata")]);
     let tree = repo.git(&["write-tree"]);
@@ -435,8 +437,8 @@ fn a_difference_is_waited_for_while_a_later_commit_is_not_applied() {
 
     // Once Flux has applied that commit, a remaining difference means that the cluster was edited.
     let tip = fixture.repo.rev_parse("main");
-    fixture.api.put(kustomization(&tip));
-    fixture.api.put(source(&tip));
+    fixture.api.put(flux_kustomization(&tip));
+    fixture.api.put(flux_source(&tip));
 
     let run = fixture.verify_once(&[]);
     assert_eq!(find_check(&run, "applied").outcome, "passed");

@@ -34,7 +34,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
             let start = "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig ";
             assert_eq!(check.next_command, start.to_owned() + &NAME_TEST_BACKUP.join(" "));
         }
-        assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 1, "{merge_date}");
+        assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "{merge_date}");
         assert_eq!(
             backup_check(&fixture, "2026-11-22T10:00:50Z", &NAME_TEST_BACKUP).outcome,
             "waiting",
@@ -49,7 +49,7 @@ fn a_rerun_finds_its_test_backup_despite_clock_skew() {
                 "{merge_date} {flags:?}"
             );
         }
-        assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 1, "{merge_date}");
+        assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "{merge_date}");
     }
 }
 
@@ -87,7 +87,7 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
     let expected = "`leeward-minio-a-1122-1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
     check.assert_outcome("waiting", expected);
     assert_eq!(check.next_command, "leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --test-backup");
-    assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 1, "no second Backup starts while the first one runs");
+    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "no second Backup starts while the first one runs");
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
         backup["status"] = succeeded_status();
@@ -100,7 +100,7 @@ fn a_test_backup_of_an_earlier_revision_is_waited_for_but_proves_nothing() {
 
     let changes: Vec<Value> = fixture
         .api
-        .all(BACKUP_RESOURCE)
+        .objects(BACKUP_RESOURCE)
         .iter()
         .map(|backup| backup["metadata"]["labels"]["leeward/change"].clone())
         .collect();

@@ -5,7 +5,9 @@
 use serde_json::{Value, json};
 
 use super::helpers::{ReportedCheck, find_check};
-use crate::support::merged_incident::{CLUSTER, IncidentFixture, KUSTOMIZATION_PATH, collector, pod, running};
+use crate::support::merged_incident::{
+    CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, collector_deployment, collector_pod, running_since,
+};
 
 /// The binlog location according to Git.
 const BUCKET: &str = "pxc-dr/clusters/prod-a/pxc/cluster1/binlogs";
@@ -43,7 +45,7 @@ fn resume_check(fixture: &IncidentFixture, name: &str) -> ReportedCheck {
 
 /// Returns the collector's Deployment, with the name of its Secret and the number of ready pods.
 fn deployment(secret: &str, ready: u32) -> Value {
-    collector(
+    collector_deployment(
         &json!({
             "credentialsSecret": secret,
             "endpointUrl": "https://minio.b.example:9000",
@@ -61,7 +63,7 @@ fn a_cluster_error_fails_only_after_the_grace_period() {
         "observedGeneration": 1,
         "message": ["Error: exec binlog collector pod"],
     });
-    fixture.api.change(CLUSTER, |object| object["status"] = status);
+    fixture.api.change(CLUSTER_PATH, |object| object["status"] = status);
     let message = "the cluster is in error while the binlog collector starts, which may take until 10:19:07, observedGeneration 1, generation 2: Error: exec binlog collector pod";
     resume_check(&fixture, "observed").assert_outcome("waiting", message);
 
@@ -90,12 +92,12 @@ fn the_collector_must_run_with_the_settings_from_git() {
     let expected = "`cluster1-pitr` is available, but none of its pods is listed";
     resume_check(&fixture, "collector").assert_outcome("waiting", expected);
 
-    fixture.api.put(pod("cluster1-pitr-x", 0, &running("2026-11-22T09:58:00Z")));
-    fixture.api.log("cluster1-pitr-x", "");
+    fixture.api.put(collector_pod("cluster1-pitr-x", 0, &running_since("2026-11-22T09:58:00Z")));
+    fixture.api.set_pod_log("cluster1-pitr-x", "");
     let ReportedCheck { outcome, message, .. } = resume_check(&fixture, "collector");
     assert!(outcome == "waiting" && message.ends_with("but `minio-b-binlogs` has not answered it yet"), "{message}");
 
-    fixture.api.log("cluster1-pitr-x", CONNECTED_LOG);
+    fixture.api.set_pod_log("cluster1-pitr-x", CONNECTED_LOG);
     let expected = "`cluster1-pitr` runs and uploads to `minio-b-binlogs`";
     resume_check(&fixture, "collector").assert_outcome("passed", expected);
 }
@@ -104,12 +106,12 @@ fn the_collector_must_run_with_the_settings_from_git() {
 fn a_crashing_collector_is_diagnosed_and_fails_after_the_grace_period() {
     let fixture = resumed_fixture();
     fixture.api.put(deployment("minio-b-credentials", 0));
-    fixture.api.put(pod(
+    fixture.api.put(collector_pod(
         "cluster1-pitr-x",
         3,
         &json!({"waiting": {"reason": "CrashLoopBackOff", "message": "back-off"}}),
     ));
-    fixture.api.log("cluster1-pitr-x", UNKNOWN_KEY_LOG);
+    fixture.api.set_pod_log("cluster1-pitr-x", UNKNOWN_KEY_LOG);
     let ReportedCheck { outcome, message, .. } = resume_check(&fixture, "collector");
     assert_eq!(outcome, "waiting", "it may still start: {message}");
     assert!(message.starts_with("`cluster1-pitr`: pod cluster1-pitr-x: AccessKeyUnknown: "), "{message}");
@@ -123,22 +125,22 @@ fn only_the_current_container_of_the_collector_counts() {
     let fixture = resumed_fixture();
     end_grace_period(&fixture);
     fixture.api.put(deployment("minio-b-credentials", 1));
-    fixture.api.log("cluster1-pitr-x", &format!("{CONNECTED_LOG}{UNKNOWN_KEY_LOG}"));
+    fixture.api.set_pod_log("cluster1-pitr-x", &format!("{CONNECTED_LOG}{UNKNOWN_KEY_LOG}"));
     let healthy = "`cluster1-pitr` runs and uploads to `minio-b-binlogs`";
 
     // The last crash was an hour ago.
-    fixture.api.put(pod("cluster1-pitr-x", 4, &running("2026-11-22T08:50:00Z")));
+    fixture.api.put(collector_pod("cluster1-pitr-x", 4, &running_since("2026-11-22T08:50:00Z")));
     resume_check(&fixture, "collector").assert_outcome("passed", healthy);
 
     // A terminating pod is ignored.
-    let mut old = pod("cluster1-pitr-old", 4, &json!({"waiting": {"reason": "CrashLoopBackOff"}}));
+    let mut old = collector_pod("cluster1-pitr-old", 4, &json!({"waiting": {"reason": "CrashLoopBackOff"}}));
     old["metadata"]["creationTimestamp"] = "2026-11-22T08:55:00Z".into();
     old["metadata"]["deletionTimestamp"] = "2026-11-22T09:55:00Z".into();
     fixture.api.put(old);
     resume_check(&fixture, "collector").assert_outcome("passed", healthy);
 
     // The node's clock is ahead, so leeward has to measure the container's uptime itself.
-    fixture.api.put(pod("cluster1-pitr-x", 5, &running("2026-11-22T11:00:00Z")));
+    fixture.api.put(collector_pod("cluster1-pitr-x", 5, &running_since("2026-11-22T11:00:00Z")));
     let ReportedCheck { outcome, message, .. } = resume_check(&fixture, "collector");
     assert_eq!(outcome, "waiting");
 

@@ -9,13 +9,14 @@ use crate::support::git;
 use crate::support::http::{Response, Server};
 use crate::support::kube_api::kubeconfig_for;
 use crate::support::merged_incident::{
-    CLUSTER, IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, TEST_BACKUP_PATH, kustomization, live, source,
+    CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, SOURCE_PATH, TEST_BACKUP_PATH, applied_cluster,
+    flux_kustomization, flux_source,
 };
 
 #[test]
 fn a_server_that_is_down_from_the_start_ends_the_run() {
     let fixture = IncidentFixture::applied();
-    fixture.api.down(true);
+    fixture.api.set_down(true);
     let run = fixture.verify(&["--format", "json"]);
     assert_eq!(run.code, 4, "{run:?}");
     assert_eq!(find_check(&run, "applied").outcome, "cannot-tell", "{run:?}");
@@ -40,9 +41,9 @@ fn a_hanging_server_delays_the_run_by_one_poll_at_most() {
 #[test]
 fn polling_continues_after_a_transient_error() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
     let mut list_count = 0;
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         list_count += usize::from(line.ends_with("/perconaxtradbclusterbackups"));
 
         // In the second poll, the response for the collector's Deployment is not a Kubernetes object.
@@ -51,7 +52,7 @@ fn polling_continues_after_a_transient_error() {
             objects.insert(path.to_owned(), json!("not an object"));
         } else if list_count > 2 {
             objects.remove(path);
-            objects.get_mut(CLUSTER).unwrap()["status"]["state"] = "ready".into();
+            objects.get_mut(CLUSTER_PATH).unwrap()["status"]["state"] = "ready".into();
         }
     });
     let run = fixture.verify(&["--format", "json"]);
@@ -62,7 +63,7 @@ fn polling_continues_after_a_transient_error() {
 #[test]
 fn a_timeout_reports_the_check_that_is_still_waiting() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
     let run = fixture.verify(&["--timeout", "2"]);
 
     // On a busy machine, the first poll may use up the timeout, and then no progress is printed.
@@ -76,18 +77,18 @@ fn a_timeout_reports_the_check_that_is_still_waiting() {
 fn changes_between_polls_are_picked_up() {
     let fixture = IncidentFixture::proposed();
     let merge = fixture.merge();
-    let source = source(&merge);
-    let kustomization = kustomization(&merge);
-    let cluster = live(&fixture.repo, "main");
+    let source = flux_source(&merge);
+    let kustomization = flux_kustomization(&merge);
+    let cluster = applied_cluster(&fixture.repo, "main");
     let mut poll_count = 0;
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         if line == format!("GET {KUSTOMIZATION_PATH}") {
             poll_count += 1;
             if poll_count == 2 {
                 objects.insert(SOURCE_PATH.to_owned(), source.clone());
             } else if poll_count == 3 {
                 objects.insert(KUSTOMIZATION_PATH.to_owned(), kustomization.clone());
-                objects.insert(CLUSTER.to_owned(), cluster.clone());
+                objects.insert(CLUSTER_PATH.to_owned(), cluster.clone());
             }
         }
     });
@@ -100,10 +101,10 @@ fn changes_between_polls_are_picked_up() {
 #[test]
 fn a_revert_during_the_run_fails_it() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
-    let repo_path = fixture.repo.repo();
+    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
+    let repo_path = fixture.repo.path();
     let mut reverted = false;
-    fixture.api.play(move |line, _| {
+    fixture.api.before_request(move |line, _| {
         if !reverted && line.ends_with("/perconaxtradbclusterbackups") {
             reverted = true;
             git::run(&repo_path, &["revert", "--no-edit", "-m", "1", "HEAD"]);
@@ -155,7 +156,7 @@ fn a_lost_create_response_does_not_lead_to_a_second_backup() {
 
     // A run with time left finds the Backup in its next poll.
     let patient = fixture_that_loses_the_response();
-    patient.api.play(|_, objects| {
+    patient.api.before_request(|_, objects| {
         if let Some(backup) = objects.get_mut(TEST_BACKUP_PATH) {
             backup["status"] = json!({"state": "Running"});
         }
@@ -172,12 +173,12 @@ fn polling_works_without_permission_to_watch() {
     for resource in ["perconaxtradbclusters", "kustomizations", "deployments"] {
         fixture.api.deny("watch", resource);
     }
-    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
     let mut poll_count = 0;
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         poll_count += usize::from(line == format!("GET {KUSTOMIZATION_PATH}"));
         if poll_count == 2 {
-            objects.get_mut(CLUSTER).unwrap()["status"]["state"] = "ready".into();
+            objects.get_mut(CLUSTER_PATH).unwrap()["status"]["state"] = "ready".into();
         }
     });
     let run = fixture.verify(&["--format", "json"]);

@@ -8,7 +8,7 @@ use crate::support::merged_incident::{IncidentFixture, KUSTOMIZATION_PATH, PROTE
 #[test]
 fn a_merge_on_the_remote_is_fetched_and_waited_for() {
     let fixture = IncidentFixture::proposed();
-    let remote = fixture.repo.top().join("remote.git");
+    let remote = fixture.repo.temp_dir().join("remote.git");
     let remote = remote.to_str().unwrap();
     fixture.repo.git(&["init", "-q", "--bare", "-b", "main", remote]);
     fixture.repo.git(&["remote", "add", "origin", remote]);
@@ -19,7 +19,7 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
     assert!(before_merge.stdout.contains(" is not in origin/main, as of"), "{}", before_merge.stdout);
 
     // A colleague merges the proposal in another clone and pushes it.
-    let other = fixture.repo.top().join("other");
+    let other = fixture.repo.temp_dir().join("other");
     let other = other.to_str().unwrap();
     fixture.repo.git(&["clone", "-q", remote, other]);
     fixture.repo.git(&["-C", other, "merge", "-q", "--no-ff", "-m", "merge", &format!("origin/{PROTECT_BRANCH}")]);
@@ -35,13 +35,13 @@ fn a_merge_on_the_remote_is_fetched_and_waited_for() {
         (report["checks"][0]["outcome"].as_str(), report["commit"].as_str()),
         (Some("passed"), Some(merge.as_str()))
     );
-    assert!(fixture.api.was_asked(KUSTOMIZATION_PATH));
+    assert!(fixture.api.received(KUSTOMIZATION_PATH));
 }
 
 #[test]
 fn an_unreachable_remote_adds_a_note() {
     let fixture = IncidentFixture::applied();
-    let remote = fixture.repo.top().join("remote.git");
+    let remote = fixture.repo.temp_dir().join("remote.git");
     fixture.repo.git(&["init", "-q", "--bare", "-b", "main", remote.to_str().unwrap()]);
     fixture.repo.git(&["remote", "add", "origin", remote.to_str().unwrap()]);
     fixture.repo.git(&["push", "-q", "origin", "main"]);

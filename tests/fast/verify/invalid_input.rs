@@ -94,7 +94,7 @@ fn an_unrelated_storage_or_missing_input_is_refused_before_any_request() {
 
     let expected = "error: failed to choose the remote\ncaused by: the repository has no remote\nhint: git remote add origin URL\n";
     assert_refused(&fixture, &["--fetch"], 3, expected);
-    assert!(!fixture.api.was_asked("GET"));
+    assert!(!fixture.api.received("GET"));
 }
 
 #[test]

@@ -87,7 +87,7 @@ fn a_transient_list_error_is_retried() {
     fixture.api.put(backup("cron-old", "Running"));
     fixture.api.put(lease("cron-old-u-1"));
     let mut list_count = 0;
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         list_count += usize::from(line == format!("GET {BACKUPS_PATH}"));
         match list_count {
             // Only the first list is malformed. The lock is released with the third.
@@ -109,7 +109,7 @@ fn a_transient_list_error_is_retried() {
 #[test]
 fn a_backup_that_takes_the_lock_during_the_check_is_found() {
     let fixture = fixture_with_backup_lock();
-    fixture.api.play(|line, objects| {
+    fixture.api.before_request(|line, objects| {
         if line == format!("GET {LEASE_PATH}") {
             let mut new = backup("cron-new", "Starting");
             new["spec"]["storageName"] = "minio-b-weekly".into();
@@ -130,7 +130,7 @@ fn deleting_the_lease_is_suggested_only_if_it_outlives_its_holder() {
     fixture.check("lock", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
 
     // The holder releases the lock and is deleted after leeward reads the Lease, but before it lists Backups.
-    fixture.api.play(|line, objects| {
+    fixture.api.before_request(|line, objects| {
         if line == format!("GET {BACKUPS_PATH}") {
             objects.insert(LEASE_PATH.to_owned(), lease(""));
         }

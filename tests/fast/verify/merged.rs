@@ -67,7 +67,7 @@ Next: leeward verify --incident minio-a-1122 --kubeconfig ../kubeconfig --fetch
 "
     );
     assert_eq!((run.code, run.stdout, run.stderr.as_str()), (1, expected, ""));
-    assert!(!fixture.api.was_asked("GET"));
+    assert!(!fixture.api.received("GET"));
 }
 
 #[test]
@@ -132,7 +132,7 @@ fn an_empty_incident_file_is_an_error_and_not_a_revert() {
 fn the_incident_that_supersedes_another_is_verified() {
     let fixture = IncidentFixture::applied();
     let second_failover = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "minio-b-daily", "--to", "nas"];
-    let run = fixture.repo.leeward_with(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
+    let run = fixture.repo.leeward_with_env(&second_failover, &[("LEEWARD_NOW", "2026-11-23T10:00:00Z")]);
     assert_eq!(run.code, 0, "{run:?}");
 
     fixture.repo.git(&["merge", "-q", "--ff-only", "leeward/minio-b-daily-1123/protect"]);
@@ -152,8 +152,8 @@ fn a_shallow_clone_does_not_guess_the_merge_commit() {
         fixture.repo.write("docs/later.md", &format!("{number}\n"));
         fixture.repo.commit("later");
     }
-    let url = format!("file://{}", fixture.repo.repo().display());
-    let shallow = fixture.repo.top().join("shallow");
+    let url = format!("file://{}", fixture.repo.path().display());
+    let shallow = fixture.repo.temp_dir().join("shallow");
     fixture.repo.git(&["clone", "-q", "--depth", "2", &url, &shallow.display().to_string()]);
     let run = fixture.verify(&["--timeout", "0", "--repo", "../shallow"]);
     let first_check = run.stdout.lines().nth(1).unwrap_or_default();

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use crate::support::kube_api::path_of;
-use crate::support::merged_incident::{CLUSTER, IncidentFixture};
+use crate::support::kube_api::object_path;
+use crate::support::merged_incident::{CLUSTER_PATH, IncidentFixture};
 
 #[test]
 fn observed_needs_a_ready_cluster_at_the_current_generation() {
@@ -53,7 +53,7 @@ fn observed_needs_a_ready_cluster_at_the_current_generation() {
             "waiting: the cluster is in error, observedGeneration 1, generation 2: Error: validate cr: x",
         ),
     ] {
-        fixture.api.change(CLUSTER, |object| object["status"] = status);
+        fixture.api.change(CLUSTER_PATH, |object| object["status"] = status);
 
         let hint = if expected.starts_with("failed") { "kubectl describe pxc cluster1 -n pxc-a" } else { "" };
         fixture.check("observed", &[]).assert_summary(expected).assert_hint(hint).assert_exit_code(1);
@@ -73,10 +73,10 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
     fixture.api.put(restore.clone());
     fixture.check("observed", &[]).assert_summary("waiting: restore `r1` of the cluster is Restoring");
 
-    fixture.api.change(&path_of(&restore), |restore| restore["status"]["state"] = "Succeeded".into());
+    fixture.api.change(&object_path(&restore), |restore| restore["status"]["state"] = "Succeeded".into());
     assert_eq!(fixture.check("observed", &[]).outcome, "passed");
 
-    fixture.api.change(CLUSTER, |object| object["spec"]["pause"] = true.into());
+    fixture.api.change(CLUSTER_PATH, |object| object["spec"]["pause"] = true.into());
     let expected = "failed: the cluster is paused (`spec.pause`), so no backup runs";
     fixture.check("observed", &[]).assert_summary(expected).assert_hint("`spec.pause` in Git").assert_exit_code(1);
 
@@ -91,7 +91,7 @@ fn a_paused_cluster_or_a_running_restore_blocks_backups() {
 fn the_secrets_flag_limits_the_check_and_no_value_is_printed() {
     let mut fixture = IncidentFixture::applied();
     fixture.repo.enable_details();
-    assert!(!fixture.api.was_asked("/secrets/"));
+    assert!(!fixture.api.received("/secrets/"));
 
     let absent = "failed: Secret `pxc-a/minio-b-credentials` does not exist, so pods that need it do not start";
     fixture.check("secret", &["--secrets", "metadata"]).assert_summary(absent);

@@ -8,7 +8,7 @@ use crate::support::merged_incident::{IncidentFixture, TEST_BACKUP_PATH};
 fn the_verdict_file_equals_the_json_report() {
     let fixture = IncidentFixture::applied();
     let run = fixture.verify(&["--timeout", "0", "--verdict-out", "../verdict.json", "--format", "json"]);
-    let file = std::fs::read_to_string(fixture.repo.top().join("verdict.json")).unwrap();
+    let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
     assert_eq!(file.replace(&format!("127.0.0.1:{}", fixture.api.port), "SERVER"), run.stdout);
 
     let saved: Value = serde_json::from_str(&file).unwrap();
@@ -24,7 +24,7 @@ fn the_verdict_file_equals_the_json_report() {
 #[test]
 fn an_unusable_output_file_is_refused_before_any_request() {
     let fixture = IncidentFixture::applied();
-    let folder = fixture.repo.top();
+    let folder = fixture.repo.temp_dir();
     let assert_refused = |flag: &str, file: &str, cause: &str| {
         let content = if flag == "--verdict-out" { "verdict" } else { "restores" };
         let run = fixture.verify(&["--test-backup", flag, file]);
@@ -44,7 +44,7 @@ fn an_unusable_output_file_is_refused_before_any_request() {
     let both = fixture.verify(&["--verdict-out", "../one", "--restore-manifest", "../one"]);
     let expected = "error: failed to write restores `../one`\ncaused by: the verdict is written there too\nhint: --restore-manifest FILE\n";
     assert_eq!((both.code, both.stderr.as_str()), (3, expected));
-    assert!(!fixture.api.was_asked("GET"));
+    assert!(!fixture.api.received("GET"));
     assert_eq!(std::fs::read_to_string(folder.join("keep.yaml")).unwrap(), "mine: true\n");
     assert!(!folder.join("one").exists());
 
@@ -65,9 +65,9 @@ fn a_rerun_replaces_the_files_of_an_earlier_run() {
     });
 
     // An empty file, such as one from `mktemp`, may be replaced too.
-    std::fs::write(fixture.repo.top().join("verdict.json"), "").unwrap();
+    std::fs::write(fixture.repo.temp_dir().join("verdict.json"), "").unwrap();
     let files = ["--verdict-out", "../verdict.json", "--restore-manifest", "../restores.yaml"];
-    let read = |name: &str| std::fs::read_to_string(fixture.repo.top().join(name)).unwrap();
+    let read = |name: &str| std::fs::read_to_string(fixture.repo.temp_dir().join(name)).unwrap();
     let mut previous_verdict = String::new();
     for now in ["2026-11-22T10:10:00Z", "2026-11-22T10:20:00Z"] {
         let run = fixture.verify_at(now, &[&["--timeout", "0"], &files[..]].concat());
@@ -117,7 +117,7 @@ fn restores_from_both_storages_are_written_but_not_applied() {
         "note: a restore of `leeward-minio-a-1122-1` and of `cron-old` is in `../restores.yaml`; it is not applied\n";
     assert_eq!(run.stderr, note);
 
-    let file = std::fs::read_to_string(fixture.repo.top().join("restores.yaml")).unwrap();
+    let file = std::fs::read_to_string(fixture.repo.temp_dir().join("restores.yaml")).unwrap();
     let expected = "# Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # One restore at a time: the first is as it would be applied, the other has a mark before each line.
 ---
@@ -144,5 +144,5 @@ spec:
 #   backupName: \"cron-old\"
 ";
     assert_eq!(file, expected);
-    assert_eq!(fixture.api.all("perconaxtradbclusterrestores"), [Value::Null; 0]);
+    assert_eq!(fixture.api.objects("perconaxtradbclusterrestores"), [Value::Null; 0]);
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::helpers::fixture_with_backup_lock;
 use crate::support::kube_api::responses::api_group;
-use crate::support::merged_incident::{TEST_BACKUP_PATH, kustomization};
+use crate::support::merged_incident::{TEST_BACKUP_PATH, flux_kustomization};
 
 const RBAC_MANIFEST: &str = include_str!("../../../overlays/rbac/verify.yaml");
 
@@ -56,9 +56,9 @@ fn required_permission(request_line: &str) -> Option<Permission> {
 fn used_permissions() -> BTreeSet<Permission> {
     let fixture = fixture_with_backup_lock();
     let merge = fixture.repo.rev_parse("main");
-    fixture.api.put(kustomization(&fixture.repo.rev_parse("main~1")));
+    fixture.api.put(flux_kustomization(&fixture.repo.rev_parse("main~1")));
     fixture.verify(&["--timeout", "0", "--reconcile"]);
-    fixture.api.put(kustomization(&merge));
+    fixture.api.put(flux_kustomization(&merge));
     fixture.api.put(json!({
         "apiVersion": "v1",
         "kind": "Secret",
@@ -82,7 +82,7 @@ fn used_permissions() -> BTreeSet<Permission> {
             }],
         },
     }));
-    fixture.api.log("xb-1", "nothing that is known\n");
+    fixture.api.set_pod_log("xb-1", "nothing that is known\n");
     fixture.api.put(json!({
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -101,7 +101,7 @@ fn used_permissions() -> BTreeSet<Permission> {
 
     // Over several polls, the collector disappears, the backup runs with a failed pod, and then the backup fails.
     let mut list_count = 0;
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         list_count += usize::from(line.starts_with("GET ") && line.ends_with("/perconaxtradbclusterbackups"));
         if list_count == 2 {
             objects.remove("/apis/apps/v1/namespaces/pxc-a/deployments/cluster1-pitr");
@@ -113,7 +113,7 @@ fn used_permissions() -> BTreeSet<Permission> {
     let run = fixture.verify(&["--test-backup", "--secrets", "values"]);
     assert_eq!(run.code, 1, "{run:?}");
 
-    fixture.api.asked().iter().filter_map(|line| required_permission(line)).collect()
+    fixture.api.request_lines().iter().filter_map(|line| required_permission(line)).collect()
 }
 
 #[test]

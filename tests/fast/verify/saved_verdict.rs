@@ -93,7 +93,7 @@ fn verify_propose_and_status_all_reject_a_backup_in_another_location() {
     }));
     assert_eq!(save_verdict(&fixture, &[]), None);
 
-    let file = std::fs::read_to_string(fixture.repo.top().join("verdict.json")).unwrap();
+    let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
     let verdict: Value = serde_json::from_str(&file).unwrap();
     let checks: Vec<(&str, &str)> = verdict["checks"].as_array().unwrap().iter().map(name_and_outcome).collect();
     assert!(checks.contains(&("secret", "cannot-tell")), "it proves no keys: {checks:?}");
@@ -132,7 +132,7 @@ fn a_confirmed_backup_still_passes_after_stage_resume() {
     let merge = fixture.repo.rev_parse("main");
     fixture.apply(&merge);
     save_verdict(&fixture, &["--backup", "leeward-minio-a-1122-1"]);
-    let file = std::fs::read_to_string(fixture.repo.top().join("verdict.json")).unwrap();
+    let file = std::fs::read_to_string(fixture.repo.temp_dir().join("verdict.json")).unwrap();
     let verdict: Value = serde_json::from_str(&file).unwrap();
     let checks: Vec<(&str, &str)> = verdict["checks"].as_array().unwrap().iter().map(name_and_outcome).collect();
     assert!(verdict["stage"] == "resume" && checks.contains(&("backup", "passed")), "{verdict:#}");

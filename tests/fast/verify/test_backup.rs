@@ -3,12 +3,12 @@
 use serde_json::{Value, json};
 
 use super::helpers::{BACKUP_RESOURCE, find_check, succeeded_status};
-use crate::support::merged_incident::{CLUSTER, IncidentFixture, KUSTOMIZATION_PATH, TEST_BACKUP_PATH};
+use crate::support::merged_incident::{CLUSTER_PATH, IncidentFixture, KUSTOMIZATION_PATH, TEST_BACKUP_PATH};
 
 /// Gives the test backup the next of these statuses each time that leeward lists Backups.
 fn simulate_operator(fixture: &IncidentFixture, statuses: &[Value]) {
     let mut remaining: Vec<Value> = statuses.iter().rev().cloned().collect();
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         if line.ends_with(BACKUP_RESOURCE)
             && line.starts_with("GET")
             && let Some(backup) = objects.get_mut(TEST_BACKUP_PATH)
@@ -70,7 +70,7 @@ fn a_test_backup_has_deadlines_and_labels_but_no_delete_finalizer() {
     let run = fixture.verify(&["--test-backup", "--timeout", "0"]);
     assert_eq!(run.code, 1, "{run:?}");
 
-    let mut created = fixture.api.all(BACKUP_RESOURCE);
+    let mut created = fixture.api.objects(BACKUP_RESOURCE);
     let change = created[0]["metadata"]["labels"].as_object_mut().unwrap().remove("leeward/change").unwrap();
     assert!(change.as_str().is_some_and(|text| text.len() == 16), "{change}");
 
@@ -108,11 +108,11 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     for _ in 0..3 {
         fixture.verify(&["--test-backup", "--timeout", "0"]);
     }
-    assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 1);
+    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| backup["status"] = succeeded_status());
     let again = fixture.verify_once(&["--test-backup"]);
-    assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 1);
+    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1);
     assert_eq!(find_check(&again, "backup").outcome, "passed");
 
     fixture.api.change(TEST_BACKUP_PATH, |backup| {
@@ -121,11 +121,11 @@ fn a_rerun_creates_another_test_backup_only_after_a_failure() {
     let run = fixture.verify_once(&[]);
     let message = "`leeward-minio-a-1122-1` Failed: running deadline seconds exceeded";
     find_check(&run, "backup").assert_outcome("failed", message);
-    assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 1, "only --test-backup creates a Backup");
+    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 1, "only --test-backup creates a Backup");
 
     fixture.verify(&["--test-backup", "--timeout", "0"]);
     let names: Vec<Value> =
-        fixture.api.all(BACKUP_RESOURCE).iter().map(|backup| backup["metadata"]["name"].clone()).collect();
+        fixture.api.objects(BACKUP_RESOURCE).iter().map(|backup| backup["metadata"]["name"].clone()).collect();
     assert_eq!(names, ["leeward-minio-a-1122-1", "leeward-minio-a-1122-2"]);
 }
 
@@ -199,7 +199,7 @@ fn a_permanent_pod_error_ends_the_run_while_the_job_still_retries() {
     let fixture = IncidentFixture::applied();
     simulate_operator(&fixture, &[json!({"state": "Running"})]);
     fixture.api.put(failed_pod("xb-1-a"));
-    fixture.api.log("xb-1-a", "+ aws s3 ls\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The Access Key Id you provided does not exist in our records.\n");
+    fixture.api.set_pod_log("xb-1-a", "+ aws s3 ls\nAn error occurred (InvalidAccessKeyId) when calling the ListObjectsV2 operation: The Access Key Id you provided does not exist in our records.\n");
     fixture.api.put(json!({
         "apiVersion": "batch/v1",
         "kind": "Job",
@@ -219,7 +219,9 @@ fn a_permanent_pod_error_ends_the_run_while_the_job_still_retries() {
 fn a_transient_pod_error_does_not_end_the_run() {
     let fixture = IncidentFixture::applied();
     fixture.api.put(failed_pod("xb-1-a"));
-    fixture.api.log("xb-1-a", "Could not connect to the endpoint URL: \"https://minio.b.example:9000/pxc-dr\"\n");
+    fixture
+        .api
+        .set_pod_log("xb-1-a", "Could not connect to the endpoint URL: \"https://minio.b.example:9000/pxc-dr\"\n");
     simulate_operator(&fixture, &[json!({"state": "Running"}), json!({"state": "Running"}), succeeded_status()]);
     let run = fixture.verify(&["--test-backup", "--format", "json"]);
     assert_eq!(find_check(&run, "backup").outcome, "passed", "{run:?}");
@@ -237,7 +239,7 @@ fn a_forbidden_create_names_the_missing_verb() {
 #[test]
 fn no_test_backup_is_created_until_the_cluster_is_ready() {
     let fixture = IncidentFixture::applied();
-    fixture.api.change(CLUSTER, |cluster| cluster["status"]["state"] = "initializing".into());
+    fixture.api.change(CLUSTER_PATH, |cluster| cluster["status"]["state"] = "initializing".into());
     let run = fixture.verify_once(&["--test-backup"]);
     let report = run.json();
     let names: Vec<&Value> = report["checks"].as_array().unwrap().iter().map(|check| &check["name"]).collect();
@@ -305,7 +307,7 @@ fn a_test_backup_from_before_the_merge_is_repeated_regardless_of_flux_status() {
         find_check(&run, "backup").assert_outcome("failed", message);
     }
     fixture.verify_at("2026-11-22T12:00:00Z", &["--timeout", "0", "--test-backup"]);
-    assert_eq!(fixture.api.all(BACKUP_RESOURCE).len(), 2);
+    assert_eq!(fixture.api.objects(BACKUP_RESOURCE).len(), 2);
 }
 
 #[test]
@@ -314,7 +316,7 @@ fn each_named_storage_gets_its_own_test_backup() {
     fixture.verify(&["--test-backup", "--timeout", "0"]);
     fixture.verify(&["--test-backup", "--timeout", "0", "--storage", "minio-b-weekly"]);
     let storages: Vec<Value> =
-        fixture.api.all(BACKUP_RESOURCE).iter().map(|backup| backup["spec"]["storageName"].clone()).collect();
+        fixture.api.objects(BACKUP_RESOURCE).iter().map(|backup| backup["spec"]["storageName"].clone()).collect();
     assert_eq!(storages, ["minio-b-daily", "minio-b-weekly"]);
 }
 
@@ -327,7 +329,7 @@ fn a_name_that_another_cluster_took_is_skipped() {
 
     // The other cluster's Backup appears between leeward's list and create requests.
     let mut pending = Some(other);
-    fixture.api.play(move |line, objects| {
+    fixture.api.before_request(move |line, objects| {
         if line.starts_with("POST")
             && let Some(other) = pending.take()
         {
@@ -340,6 +342,6 @@ fn a_name_that_another_cluster_took_is_skipped() {
 
     fixture.verify(&["--test-backup", "--timeout", "0"]);
     let names: Vec<Value> =
-        fixture.api.all(BACKUP_RESOURCE).iter().map(|backup| backup["metadata"]["name"].clone()).collect();
+        fixture.api.objects(BACKUP_RESOURCE).iter().map(|backup| backup["metadata"]["name"].clone()).collect();
     assert_eq!(names, ["leeward-minio-a-1122-1", "leeward-minio-a-1122-2"]);
 }

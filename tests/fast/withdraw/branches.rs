@@ -5,7 +5,7 @@ use serde_json::json;
 
 use crate::support::colleague::commit_and_push;
 use crate::support::repo::{Run, TestRepo};
-use crate::support::script::script;
+use crate::support::script::write_script;
 
 const BRANCH: &str = "leeward/minio-a-1122/protect";
 const WITHDRAW: [&str; 2] = ["withdraw", "minio-a-1122"];
@@ -89,7 +89,7 @@ fn keeps_a_remote_branch_with_a_manual_commit() {
     assert_eq!(repo.snapshot(), before);
 
     // The hint saves the commit under another branch name, and then the withdrawal succeeds.
-    Run::of(&mut repo.shell_command(&hint)).success();
+    Run::from_command(&mut repo.shell_command(&hint)).success();
     assert_eq!(repo.leeward(&WITHDRAW).code, 0);
     assert_eq!(remote_tip(&repo, BRANCH), "");
     assert!(!has_local_branch(&repo));
@@ -120,7 +120,7 @@ fn keeps_a_local_branch_with_an_amended_or_unpushed_commit() {
 fn keeps_a_branch_that_is_checked_out() {
     let (repo, commit) = repo_with_pushed_proposal();
     repo.git(&["switch", "-q", BRANCH]);
-    let work_tree = repo.repo().canonicalize().unwrap();
+    let work_tree = repo.path().canonicalize().unwrap();
     let message = format!(
         "error: branch `{BRANCH}` is checked out in `{0}`\nhint: git -C {0} switch --detach\n",
         work_tree.display()
@@ -253,21 +253,21 @@ fn a_concurrent_push_is_not_deleted() {
     let (repo, _) = repo_with_pushed_proposal();
 
     // A wrapper around git pushes from another clone just before leeward deletes the branch.
-    let bare = repo.top().join("origin.git");
-    let other = repo.top().join("other");
+    let bare = repo.temp_dir().join("origin.git");
+    let other = repo.temp_dir().join("other");
     repo.git(&["clone", "-q", "-b", BRANCH, bare.to_str().unwrap(), other.to_str().unwrap()]);
     repo.git(&["-C", other.to_str().unwrap(), "commit", "-q", "--allow-empty", "-m", "just now"]);
     let manual_commit = repo.git(&["-C", other.to_str().unwrap(), "rev-parse", "HEAD"]);
-    let shims = repo.top().join("shims");
+    let shims = repo.temp_dir().join("shims");
     std::fs::create_dir(&shims).unwrap();
     let exec_path = repo.git(&["--exec-path"]);
     let wrapper = format!(
         "case \" $* \" in *' push '*) '{exec_path}/git' -C '{}' push -q origin HEAD >&2;; esac\nexec '{exec_path}/git' \"$@\"",
         other.display()
     );
-    script(&shims.join("git"), &wrapper);
+    write_script(&shims.join("git"), &wrapper);
     let path = format!("{}:/usr/bin:/bin", shims.display());
-    let run = repo.leeward_with(&WITHDRAW, &[("PATH", &path)]);
+    let run = repo.leeward_with_env(&WITHDRAW, &[("PATH", &path)]);
     assert_eq!(run.code, 3, "{run:?}");
     assert!(run.stderr.contains(&format!("somebody else made commit {} `just now`", &manual_commit[..7])), "{run:?}");
     assert_eq!(remote_tip(&repo, BRANCH), manual_commit);
@@ -285,8 +285,8 @@ fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
     assert!(!has_local_branch(&repo));
 
     let (repo, commit) = repo_with_pushed_proposal();
-    let bare = repo.top().join("origin.git");
-    let moved = repo.top().join("away.git");
+    let bare = repo.temp_dir().join("origin.git");
+    let moved = repo.temp_dir().join("away.git");
     std::fs::rename(&bare, &moved).unwrap();
     let run = repo.leeward(&WITHDRAW);
     assert_eq!(run.code, 4, "{run:?}");
@@ -305,7 +305,7 @@ fn deletes_the_local_branch_if_the_remote_is_missing_or_unreachable() {
 #[test]
 fn refuses_an_invalid_or_missing_incident_id() {
     let repo = TestRepo::gitops();
-    repo.refuses(
+    repo.assert_refuses(
         &["withdraw", "Minio A"],
         3,
         "error: incident id `Minio A` is not a DNS label of at most 24 characters\nhint: leeward status\n",

@@ -23,7 +23,7 @@ use leeward::kustomize::{BuildError, Cache, Memory, Options, Version, build_as};
 use crate::env_number;
 use crate::fuzz::oracle::Oracle;
 use crate::support::random::Random;
-use crate::support::repo::variable;
+use crate::support::repo::env_var;
 
 /// The result of building one case with both builders.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -68,7 +68,7 @@ fn fuzz(oracle_name: &str, version: Version, seeds: Range<u64>) {
         match &mut outcome {
             FuzzOutcome::Mismatch(reason) => mismatches.push(format!("seed {seed}: {reason}")),
             // Count all errors together, unless the user wants them listed.
-            FuzzOutcome::BothFail(message) if variable("LEEWARD_FUZZ_REFUSALS").is_none() => message.clear(),
+            FuzzOutcome::BothFail(message) if env_var("LEEWARD_FUZZ_REFUSALS").is_none() => message.clear(),
             _ => {}
         }
         *counts.entry(outcome).or_default() += 1;

@@ -20,7 +20,7 @@ impl Oracle {
     /// Starts the oracle `name`. Compiles it first unless it is cached.
     pub(crate) fn compile_and_start(name: &str) -> Self {
         let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/real/tools/build.sh");
-        let run = Run::of(Command::new(script).arg(name));
+        let run = Run::from_command(Command::new(script).arg(name));
         assert_eq!(run.code, 0, "this test needs Go to compile `{name}`: {}", run.stderr);
 
         Self::start(run.stdout.trim())

@@ -221,7 +221,7 @@ impl GeneratedCase {
     pub(crate) fn create_repo(&self) -> TestRepo {
         let repo = TestRepo::empty();
         for (path, bytes) in &self.files {
-            let path = repo.repo().join(path);
+            let path = repo.path().join(path);
             std::fs::create_dir_all(path.parent().unwrap()).unwrap();
             std::fs::write(path, bytes).unwrap();
         }

@@ -10,7 +10,7 @@ use crate::env_number;
 use crate::properties::proposal::{leeward_branches, snapshot_user_state};
 use crate::run_without_suggestion_check;
 use crate::support::random::Random;
-use crate::support::repo::{Run, TestRepo, copy};
+use crate::support::repo::{Run, TestRepo, copy_dir};
 
 /// The default number of killed runs. A run that finishes before the signal does not count.
 const DEFAULT_KILLS: u64 = 15;
@@ -82,8 +82,8 @@ impl Baseline {
 
 fn copy_repo(repo: &TestRepo) -> TestRepo {
     let duplicate = TestRepo::empty();
-    std::fs::remove_dir_all(duplicate.repo()).unwrap();
-    copy(&repo.repo(), &duplicate.repo());
+    std::fs::remove_dir_all(duplicate.path()).unwrap();
+    copy_dir(&repo.path(), &duplicate.path());
     duplicate
 }
 
@@ -108,7 +108,7 @@ fn kill_and_rerun(random: &mut Random, baseline: &Baseline, counts: &mut KillCou
         "{kill_point:?}: the work tree, the index or a ref of the user changed"
     );
 
-    let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
     let has_moved = tip.as_ref() == Some(&baseline.new_tip);
     counts.finished += u64::from(!is_killed);
     counts.killed += u64::from(is_killed);
@@ -146,7 +146,7 @@ fn pick_kill_point(random: &mut Random, baseline: &Baseline) -> KillPoint {
 /// Waits for the kill point, and returns false if the process exits first. It spins, because a sleep would miss the lock.
 fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo) -> bool {
     let start = Instant::now();
-    let lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    let lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
     let before = count_objects(repo);
     let mut first_write: Option<Instant> = None;
     let mut polls = 0_u32;
@@ -172,7 +172,7 @@ fn wait_for_kill_point(child: &mut Child, kill_point: KillPoint, repo: &TestRepo
 
 /// Counts the files in the object database, including temporary ones.
 fn count_objects(repo: &TestRepo) -> usize {
-    let folders = std::fs::read_dir(repo.repo().join(".git/objects")).unwrap();
+    let folders = std::fs::read_dir(repo.path().join(".git/objects")).unwrap();
     let folders: Vec<PathBuf> = folders.map(|entry| entry.unwrap().path()).collect();
     folders.iter().map(|path| std::fs::read_dir(path).map_or(1, Iterator::count)).sum()
 }
@@ -185,8 +185,8 @@ fn assert_repository_valid(repo: &TestRepo, baseline: &Baseline, tip: Option<&St
     assert!(tip == baseline.old_tip.as_ref() || tip == Some(&baseline.new_tip), "{tip:?}");
 
     let mut locks = Vec::new();
-    collect_locks(&repo.repo().join(".git"), &mut locks);
-    let branch_lock = repo.repo().join(format!(".git/refs/heads/{BRANCH}.lock"));
+    collect_locks(&repo.path().join(".git"), &mut locks);
+    let branch_lock = repo.path().join(format!(".git/refs/heads/{BRANCH}.lock"));
     assert!(locks.iter().all(|lock| *lock == branch_lock), "{locks:?}");
 }
 
@@ -209,7 +209,7 @@ fn remove_lock_as_hinted(repo: &TestRepo, lock: &Path) {
 
     let hint = stderr.lines().find_map(|line| line.strip_prefix("hint: ")).unwrap();
     assert!(hint.starts_with("rm "), "{hint}");
-    let status = repo.command("sh").args(["-c", hint]).current_dir(repo.repo()).status().unwrap();
+    let status = repo.command("sh").args(["-c", hint]).current_dir(repo.path()).status().unwrap();
     assert!(status.success() && !lock.exists(), "{hint}");
 }
 

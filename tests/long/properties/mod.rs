@@ -58,5 +58,5 @@ fn for_each_seed(seeds: Range<u64>, mut test: impl FnMut(u64)) -> u64 {
 
 /// Runs a `leeward ...` line from a hint in a shell.
 fn run_hint(repo: &TestRepo, hint: &str) -> Run {
-    Run::of(&mut repo.shell_command(hint))
+    Run::from_command(&mut repo.shell_command(hint))
 }

@@ -121,12 +121,12 @@ impl PlainSite {
     }
 
     fn read_folder(&self, repo: &TestRepo, folder: &Path) -> BuiltObjects {
-        if repo.repo().join(folder).join("kustomization.yaml").exists() {
+        if repo.path().join(folder).join("kustomization.yaml").exists() {
             return build_root(repo, "main", folder.to_str().unwrap());
         }
 
         let mut objects = BuiltObjects::new();
-        for entry in std::fs::read_dir(repo.repo().join(folder)).unwrap() {
+        for entry in std::fs::read_dir(repo.path().join(folder)).unwrap() {
             let entry = entry.unwrap();
             let path = folder.join(entry.file_name());
             let is_manifest = match path.extension().and_then(|extension| extension.to_str()) {

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use leeward::render::yaml_edit::take_back;
+use leeward::render::yaml_edit::remove_item;
 
 use crate::support::repo::TestRepo;
 
@@ -74,9 +74,9 @@ fn remove_overlays<'a>(file: &[u8], items: impl Iterator<Item = &'a &'a str>) ->
     let mut file = file.to_vec();
     let mut activations = Vec::new();
     for item in items {
-        let (restored, activation) = match take_back(&file, item).unwrap() {
+        let (restored, activation) = match remove_item(&file, item).unwrap() {
             Some(restored) => (restored, ActivatedBy::Component),
-            None => (take_back(&file, &format!("{item}/backup-patch.yaml")).unwrap().unwrap(), ActivatedBy::Patch),
+            None => (remove_item(&file, &format!("{item}/backup-patch.yaml")).unwrap().unwrap(), ActivatedBy::Patch),
         };
         file = restored;
         activations.push(activation);
@@ -93,7 +93,7 @@ fn is_subsequence(short: &[u8], long: &[u8]) -> bool {
 /// Returns every file that leeward must not change: all except Git objects, its own branches and their reflogs.
 pub(crate) fn snapshot_user_state(repo: &TestRepo) -> BTreeMap<PathBuf, Vec<u8>> {
     let mut files = repo.snapshot();
-    let git = repo.repo().join(".git");
+    let git = repo.path().join(".git");
     let leeward_refs = [git.join("refs/heads/leeward"), git.join("logs/refs/heads/leeward")];
     files.retain(|path, _| !leeward_refs.iter().any(|folder| path.starts_with(folder)));
     files

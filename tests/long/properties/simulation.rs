@@ -8,8 +8,10 @@ use std::sync::{Arc, Mutex};
 
 use serde_json::{Value, json};
 
-use crate::support::kube_api::{FakeKubeApi, Objects, path_of};
-use crate::support::merged_incident::{CLUSTER, collector, kustomization, live, pod, running, source};
+use crate::support::kube_api::{FakeKubeApi, Objects, object_path};
+use crate::support::merged_incident::{
+    CLUSTER_PATH, applied_cluster, collector_deployment, collector_pod, flux_kustomization, flux_source, running_since,
+};
 use crate::support::repo::{Run, TestRepo};
 
 /// The part of an API path that identifies a Backup.
@@ -34,14 +36,14 @@ pub(crate) struct Simulation {
 
 impl Simulation {
     pub(crate) fn start(repo: TestRepo) -> Self {
-        let collector_pod = pod("cluster1-pitr-x", 0, &running("2026-11-21T00:00:00Z"));
+        let collector_pod = collector_pod("cluster1-pitr-x", 0, &running_since("2026-11-21T00:00:00Z"));
         let api = FakeKubeApi::start(vec![collector_pod]);
         let state = Arc::new(Mutex::new(OperatorState::default()));
 
-        api.log("cluster1-pitr-x", "initializing collector\n");
+        api.set_pod_log("cluster1-pitr-x", "initializing collector\n");
         let operator_state = Arc::clone(&state);
-        api.play(move |_, objects| simulate_operator(objects, &mut operator_state.lock().unwrap()));
-        std::fs::write(repo.top().join("kubeconfig"), api.kubeconfig()).unwrap();
+        api.before_request(move |_, objects| simulate_operator(objects, &mut operator_state.lock().unwrap()));
+        std::fs::write(repo.temp_dir().join("kubeconfig"), api.kubeconfig()).unwrap();
 
         let mut simulation = Self { repo, api, state, hour: 0 };
         simulation.advance_clock();
@@ -70,8 +72,10 @@ impl Simulation {
     pub(crate) fn run_shell(&mut self, line: &str) -> Run {
         self.advance_clock();
         let mut shell = self.repo.shell_command(line);
-        shell.env("KUBECONFIG", self.repo.top().join("kubeconfig")).env("LEEWARD_NOW", &self.state.lock().unwrap().now);
-        Run::of(&mut shell)
+        shell
+            .env("KUBECONFIG", self.repo.temp_dir().join("kubeconfig"))
+            .env("LEEWARD_NOW", &self.state.lock().unwrap().now);
+        Run::from_command(&mut shell)
     }
 
     /// Merges a branch, deletes it as a forge would, and deploys the result.
@@ -90,7 +94,7 @@ impl Simulation {
     /// Updates the live objects to the state of `main`.
     fn simulate_flux(&self) {
         let revision = self.repo.git(&["rev-parse", "main"]);
-        for object in [source(&revision), kustomization(&revision), live(&self.repo, &revision)] {
+        for object in [flux_source(&revision), flux_kustomization(&revision), applied_cluster(&self.repo, &revision)] {
             self.api.put(object);
         }
     }
@@ -98,10 +102,10 @@ impl Simulation {
 
 /// Finishes new Backups, and runs the binlog collector if point-in-time recovery is on.
 fn simulate_operator(objects: &mut Objects, state: &mut OperatorState) {
-    let Some(backup_spec) = objects.get(CLUSTER).map(|cluster| cluster["spec"]["backup"].clone()) else { return };
+    let Some(backup_spec) = objects.get(CLUSTER_PATH).map(|cluster| cluster["spec"]["backup"].clone()) else { return };
     let pitr = &backup_spec["pitr"];
-    let deployment = collector(&backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"], 1);
-    let path = path_of(&deployment);
+    let deployment = collector_deployment(&backup_spec["storages"][pitr["storageName"].as_str().unwrap()]["s3"], 1);
+    let path = object_path(&deployment);
     if pitr["enabled"] == true {
         objects.insert(path, deployment);
     } else {

@@ -1,7 +1,7 @@
 //! Tests sequences of proposals in one repository: later stages, a second failover on top of the first, a base branch
 //! that changes meanwhile, and the removal of overlays. The real kustomize builds each result.
 
-use leeward::render::yaml_edit::take_back;
+use leeward::render::yaml_edit::remove_item;
 use serde_json::{Value, json};
 
 use crate::reference_build::build_root;
@@ -216,10 +216,10 @@ fn merge_two_incidents() -> (TestRepo, Value) {
 /// Removes the overlay of each incident in a commit of its own, and checks that each commit builds.
 fn remove_overlays(repo: &TestRepo, incidents: &[&str]) {
     for incident in incidents {
-        let file = repo.repo().join(KUSTOMIZATION);
+        let file = repo.path().join(KUSTOMIZATION);
         let bytes = std::fs::read(&file).unwrap();
-        std::fs::write(&file, take_back(&bytes, &format!("recovery/{incident}")).unwrap().unwrap()).unwrap();
-        std::fs::remove_dir_all(repo.repo().join(ROOT).join("recovery").join(incident)).unwrap();
+        std::fs::write(&file, remove_item(&bytes, &format!("recovery/{incident}")).unwrap().unwrap()).unwrap();
+        std::fs::remove_dir_all(repo.path().join(ROOT).join("recovery").join(incident)).unwrap();
         repo.commit("Remove an overlay");
         backup_spec(repo, "HEAD");
     }
@@ -243,7 +243,7 @@ fn failback_of_one_incident_leaves_the_other_in_effect() {
     let repo = repo_with_third_target();
     propose_and_merge(&repo, &FAILOVER, PROTECT_BRANCH);
     let archive = ["propose", "--cluster", "pxc-a/cluster1", "--storage", "archive", "--to", "minio-c"];
-    let later = repo.leeward_with(&archive, &[("LEEWARD_NOW", "2026-11-22T11:00:00Z")]);
+    let later = repo.leeward_with_env(&archive, &[("LEEWARD_NOW", "2026-11-22T11:00:00Z")]);
     assert_success(&later);
     repo.git(&["merge", "-q", "--no-ff", "--no-edit", "leeward/archive-1122/protect"]);
 

@@ -13,7 +13,7 @@ use crate::properties::simulation::Simulation;
 use crate::reference_build::build_root;
 use crate::support::random::Random;
 use crate::support::repo::{Run, TestRepo};
-use crate::support::suggestions::{amended, words};
+use crate::support::suggestions::{apply_flag_hint, parse_leeward_args};
 
 /// The number of different [`StartState`]s.
 const ALL_STATES: u64 = 36;
@@ -211,7 +211,7 @@ impl SimulatedUser {
         let run = self.run_shell(line);
         if line.starts_with("leeward backups ") {
             // The user decides that the listed backups are no longer needed.
-            let args = words(line).unwrap();
+            let args = parse_leeward_args(line).unwrap();
             let flag = args.iter().position(|arg| arg == "--storage").unwrap();
             self.simulation.delete_backups(&args[flag + 1]);
         } else if !self.merge_proposals() {
@@ -240,7 +240,7 @@ fn suggested_commands(line: &str, run: &Run) -> Vec<String> {
         if text.starts_with("leeward ") {
             text.to_owned()
         } else {
-            format!("leeward {}", amended(&words(line).unwrap(), text).unwrap().join(" "))
+            format!("leeward {}", apply_flag_hint(&parse_leeward_args(line).unwrap(), text).unwrap().join(" "))
         }
     };
     lines

@@ -20,7 +20,7 @@ pub(crate) fn write_verdicts(repo: &TestRepo, incident: &str) -> Vec<String> {
         let record: Value = serde_yaml::from_str(&repo.read(path)).unwrap();
         let root = record["cluster"]["root"].as_str().unwrap();
         let built = build_root(repo, "main", root);
-        let file = repo.top().join(format!("verdict-{number}.json"));
+        let file = repo.temp_dir().join(format!("verdict-{number}.json"));
         std::fs::write(&file, passed_verdict(&record, &built, &commit).to_string()).unwrap();
         flags.extend(["--verdict".to_owned(), file.to_str().unwrap().to_owned()]);
     }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use leeward::model::object::Object;
-use leeward::preview::schema::{Node, Schema};
+use leeward::preview::schema::{KindSchema, SchemaNode};
 use serde_json::{Value, json};
 
 use crate::support::data::operator_files;
@@ -61,7 +61,7 @@ fn collect_crd_defaults(path: &str, schema: &Value, defaults: &mut BTreeMap<Stri
 }
 
 /// Collects the default values of leeward's parsed schema by field path. Skips `metadata`, which CRDs do not describe.
-fn collect_parsed_defaults(path: &str, node: &Node, defaults: &mut BTreeMap<String, Value>) {
+fn collect_parsed_defaults(path: &str, node: &SchemaNode, defaults: &mut BTreeMap<String, Value>) {
     if let Some(default) = &node.default {
         defaults.insert(path.to_owned(), default.clone());
     }
@@ -81,14 +81,14 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
     for (version, _) in SAMPLES {
         let objects = read_custom_resources(&operator_files().join(version).join("deploy"));
         for Object { id, value } in &objects {
-            let schema = Schema::embedded(id, Some(version)).unwrap_or_else(|| panic!("no {id} of {version}"));
-            assert_eq!(schema.undeclared(value), [""; 0], "{version} {id} by {}", schema.source);
+            let schema = KindSchema::embedded(id, Some(version)).unwrap_or_else(|| panic!("no {id} of {version}"));
+            assert_eq!(schema.undeclared_fields(value), [""; 0], "{version} {id} by {}", schema.source);
 
             // Applying defaults must not change a value that the sample sets.
             let mut defaulted = value.clone();
-            schema.defaulted(&mut defaulted);
+            schema.apply_defaults(&mut defaulted);
             assert!(
-                schema.root.same(value, value) && changed_fields("", &defaulted, value) == [""; 0],
+                schema.root.are_equivalent(value, value) && changed_fields("", &defaulted, value) == [""; 0],
                 "{version} {id}"
             );
         }
@@ -101,7 +101,7 @@ fn the_embedded_schemas_know_every_field_of_the_samples() {
 fn parsed_schemas_have_exactly_the_defaults_of_the_crds() {
     for (version, file) in SAMPLES {
         for crd in read_crds(&operator_files().join(file)) {
-            let schema = Schema::of_crd(&crd, "v1").unwrap();
+            let schema = KindSchema::from_crd(&crd, "v1").unwrap();
             let versions = crd["spec"]["versions"].as_array().unwrap();
             let v1 = versions.iter().find(|entry| entry["name"] == "v1").unwrap();
 
@@ -163,11 +163,11 @@ fn pruning_and_defaulting_match_a_real_api_server() {
         "unknown": {"a": null, "b": [1]},
     });
     let object = Object::new(manifest);
-    let schema = Schema::embedded(&object.id, Some("1.20.0")).unwrap();
+    let schema = KindSchema::embedded(&object.id, Some("1.20.0")).unwrap();
     let mut value = object.value;
 
-    schema.undeclared(&value).iter().for_each(|path| crate::support::fields::remove(&mut value, path));
-    schema.defaulted(&mut value);
+    schema.undeclared_fields(&value).iter().for_each(|path| crate::support::fields::remove(&mut value, path));
+    schema.apply_defaults(&mut value);
 
     assert_eq!(value, stored);
 }

@@ -70,7 +70,7 @@ impl ScenarioRunner<'_> {
         let mut command = self.repo.leeward_command(&self.scenario.arguments(step));
         command.env("LEEWARD_ACTIVATION", self.spec.activation);
         if self.spec.sample == SAMPLE_WITH_SUGGESTION_CHECK {
-            Run::of(&mut command)
+            Run::from_command(&mut command)
         } else {
             run_without_suggestion_check(&mut command)
         }

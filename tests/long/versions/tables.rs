@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use leeward::model::object::ObjectId;
-use leeward::preview::schema::Schema;
+use leeward::preview::schema::KindSchema;
 use serde_json::{Map, Value, json};
 
 use crate::support::data::operator_files;
-use crate::support::repo::{Run, variable};
-use crate::support::schema_diff::differing;
+use crate::support::repo::{Run, env_var};
+use crate::support::schema_diff::first_schema_difference;
 use crate::versions::samples::SAMPLES;
 
 /// The Go module that contains the OpenAPI documents.
@@ -85,7 +85,7 @@ fn download_openapi_documents() -> PathBuf {
 }
 
 /// Returns the parsed schema of each built-in kind, and the definitions for the Kubernetes table.
-fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, Schema)>, Map<String, Value>) {
+fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, KindSchema)>, Map<String, Value>) {
     let mut schemas = Vec::new();
     let mut written = Map::new();
     for (group, file, kinds) in &BUILT_IN {
@@ -100,7 +100,7 @@ fn read_built_in_kinds(folder: &Path) -> (Vec<(ObjectId, Schema)>, Map<String, V
                 definitions.as_object().unwrap().keys().find(is_kind).unwrap(),
                 &mut written,
             );
-            schemas.push((id.clone(), Schema::of_document(&document, &id).unwrap()));
+            schemas.push((id.clone(), KindSchema::from_openapi(&document, &id).unwrap()));
         }
     }
     (schemas, written)
@@ -111,7 +111,7 @@ fn table_path(name: &str) -> PathBuf {
 }
 
 fn is_update() -> bool {
-    variable("LEEWARD_UPDATE").is_some()
+    env_var("LEEWARD_UPDATE").is_some()
 }
 
 /// Compares a table file with `text`. With `LEEWARD_UPDATE`, writes the file first.
@@ -124,16 +124,16 @@ fn assert_table_file(name: &str, text: &str) {
 }
 
 /// Compares each embedded schema with the schema parsed from its source.
-fn assert_embedded_schemas(schemas: &[(ObjectId, Schema)], operator: Option<&str>) {
+fn assert_embedded_schemas(schemas: &[(ObjectId, KindSchema)], operator: Option<&str>) {
     // During an update, this binary still contains the old tables.
     if is_update() {
         return;
     }
 
     for (id, schema) in schemas {
-        let embedded = Schema::embedded(id, operator).unwrap_or_else(|| panic!("no {id:?} of {operator:?}"));
+        let embedded = KindSchema::embedded(id, operator).unwrap_or_else(|| panic!("no {id:?} of {operator:?}"));
         let mut node_count = 0;
-        assert_eq!(differing(&id.kind, &embedded.root, &schema.root, &mut node_count), None);
+        assert_eq!(first_schema_difference(&id.kind, &embedded.root, &schema.root, &mut node_count), None);
         eprintln!("{} {}: {node_count} nodes match", embedded.source, id.kind);
     }
 }
@@ -148,7 +148,8 @@ fn the_operator_tables_match_the_crds() {
         let source = [write::fingerprint(&folder, file)];
         let text = write::render_table(&format!("operator {version}"), &source, &operator_definitions(&served));
         assert_table_file(&format!("pxc-{version}.json"), &text);
-        let schemas = served.into_iter().map(|(id, crd)| (id.clone(), Schema::of_crd(&crd, &id.version).unwrap()));
+        let schemas =
+            served.into_iter().map(|(id, crd)| (id.clone(), KindSchema::from_crd(&crd, &id.version).unwrap()));
         assert_embedded_schemas(&schemas.collect::<Vec<_>>(), Some(version));
     }
 }

@@ -89,7 +89,7 @@ fn unread_items(output: &DiagnoseOutput, reason: &str) -> Vec<(String, String)> 
 /// Returns the manifests without one rule of the namespaced Role.
 fn without_rule(shipped: &str, verb: &str, resource: &str) -> String {
     let (plural, group) = resource.split_once('.').unwrap_or((resource, ""));
-    let mut documents = yaml::documents(shipped).unwrap();
+    let mut documents = yaml::parse_documents(shipped).unwrap();
     for document in documents.iter_mut().filter(|document| document["metadata"]["name"] == "leeward-diagnose") {
         let Some(rules) = document.get_mut("rules").and_then(Value::as_array_mut) else { continue };
         let before = rules.len();

@@ -48,8 +48,8 @@ pub(crate) struct FidelityScenario {
 
 /// Returns the scenarios to run with a controller.
 pub(crate) fn scenarios(controller: ControllerMode) -> Vec<FidelityScenario> {
-    let bases = yaml::documents(BASES).unwrap().remove(0);
-    let entries = yaml::documents(SCENARIOS).unwrap().remove(0);
+    let bases = yaml::parse_documents(BASES).unwrap().remove(0);
+    let entries = yaml::parse_documents(SCENARIOS).unwrap().remove(0);
     let entries = entries.as_array().unwrap().iter().enumerate();
     let applies = |(_, value): &(usize, &Value)| match value.get("only").and_then(Value::as_array) {
         Some(only) => only.iter().any(|engine| engine == controller.controller_id()),

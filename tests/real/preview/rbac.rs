@@ -149,7 +149,7 @@ fn reported_errors(output: &PreviewOutput) -> Vec<ReportedError> {
 
 /// Returns the RBAC manifests in `text` without the permission for one verb on one resource.
 fn without_permission(text: &str, verb: &str, resource: &str) -> String {
-    let mut documents = yaml::documents(text).unwrap();
+    let mut documents = yaml::parse_documents(text).unwrap();
     for rules in documents.iter_mut().filter_map(|document| document.get_mut("rules")?.as_array_mut()) {
         let mut kept = Vec::new();
         for mut rule in std::mem::take(rules) {

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use leeward::model::object::ObjectId;
 use leeward::model::yaml;
-use leeward::preview::schema::Schema;
+use leeward::preview::schema::KindSchema;
 use serde_json::{Value, json};
 
-use crate::support::schema_diff::differing;
+use crate::support::schema_diff::first_schema_difference;
 use crate::testbed::Testbed;
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::pxc_objects;
@@ -53,22 +53,22 @@ fn operator_kinds(cluster: &ControlPlane) -> Vec<ObjectId> {
 }
 
 /// Waits until the API server publishes the schema of a kind, and returns it.
-fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> Schema {
+fn fetch_schema(cluster: &ControlPlane, id: &ObjectId) -> KindSchema {
     let path =
         if id.group.is_empty() { format!("api/{}", id.version) } else { format!("apis/{}/{}", id.group, id.version) };
     let schema = wait_until(SETTLE_TIMEOUT, || {
         let document = cluster.read(&format!("/openapi/v3/{path}"))?;
-        Schema::of_document(&document, id).ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
+        KindSchema::from_openapi(&document, id).ok_or_else(|| format!("no `{}` in `{path}`", id.kind))
     });
     schema.unwrap()
 }
 
 fn assert_schema_matches(cluster: &ControlPlane, id: &ObjectId) {
     let served = fetch_schema(cluster, id);
-    let embedded = Schema::embedded(id, OPERATOR).unwrap();
+    let embedded = KindSchema::embedded(id, OPERATOR).unwrap();
 
     let mut compared = 0;
-    assert_eq!(differing(&id.kind, &embedded.root, &served.root, &mut compared), None);
+    assert_eq!(first_schema_difference(&id.kind, &embedded.root, &served.root, &mut compared), None);
     assert!(compared > 5, "{id}: only {compared} fields were compared");
 }
 
@@ -97,10 +97,10 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
     env.kubernetes.create_namespace("tables").unwrap();
     for sample in samples() {
         let id = id(GROUP, "v1", sample["kind"].as_str().unwrap());
-        let schema = Schema::embedded(&id, OPERATOR).unwrap();
+        let schema = KindSchema::embedded(&id, OPERATOR).unwrap();
         let mut predicted = sample.clone();
-        schema.undeclared(&sample).iter().for_each(|path| crate::support::fields::remove(&mut predicted, path));
-        schema.defaulted(&mut predicted);
+        schema.undeclared_fields(&sample).iter().for_each(|path| crate::support::fields::remove(&mut predicted, path));
+        schema.apply_defaults(&mut predicted);
         assert_ne!(predicted, sample, "the sample must need defaulting or pruning");
 
         let args = ["create", "--dry-run=server", "--validate=ignore", "-o", "json", "-f", "-"];
@@ -118,7 +118,7 @@ pub(crate) fn defaulting_and_pruning_match_the_server(testbed: &Testbed) {
 /// nulls and unknown fields, and a Restore.
 fn samples() -> [Value; 3] {
     let read_sample = |file: &str| {
-        let mut value = yaml::documents(&pxc_objects::read_release_file(file)).unwrap().remove(0);
+        let mut value = yaml::parse_documents(&pxc_objects::read_release_file(file)).unwrap().remove(0);
         value["metadata"]["namespace"] = "tables".into();
         value
     };

@@ -1,7 +1,7 @@
 //! Runs the scripts of leeward's GitHub Actions with the variables that a Gitea runner sets, which have GitHub's names.
 
 use super::{BRANCH, create_repository, list_pulls, parse_output};
-use crate::support::action::{output, step};
+use crate::support::action::{action_command, action_output};
 use crate::testbed::Testbed;
 
 pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
@@ -24,15 +24,15 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
         bash.env("GITHUB_OUTPUT", &outputs).env("GITHUB_STEP_SUMMARY", files.join("summary"));
 
         let inputs = [inputs, &[("token", testbed.gitea().token())]].concat();
-        let run = parse_output(&step(action, &inputs, bash).output().unwrap());
+        let run = parse_output(&action_command(action, &inputs, bash).output().unwrap());
         (run.code, run.stderr, std::fs::read_to_string(outputs).unwrap())
     };
     let alert = [("storage", "minio-a"), ("to", "minio-b"), ("reason", "minio-a refuses connections")];
     for operation in ["created", "none"] {
         let (code, stderr, outputs) = run_action("propose", &alert, repository.folder(), "refs/heads/main");
         assert_eq!(code, Some(0), "{stderr}");
-        let values =
-            ["operation", "branch", "pull-request-number", "exit-meaning"].map(|name| output(&outputs, name).unwrap());
+        let values = ["operation", "branch", "pull-request-number", "exit-meaning"]
+            .map(|name| action_output(&outputs, name).unwrap());
         assert_eq!(values, [operation, BRANCH, "1", "done"]);
     }
     // A pull request's pipeline has the head checked out, and the number in `GITHUB_REF`.
@@ -44,7 +44,8 @@ pub(crate) fn actions_open_a_pull_request_and_comment_on_it(testbed: &Testbed) {
     for operation in ["created", "none"] {
         let (code, stderr, outputs) = run_action("preview", &preview, &clone, "refs/pull/1/merge");
         assert_eq!(code, Some(0), "{stderr}");
-        let values = ["operation", "pull-request-number", "exit-meaning"].map(|name| output(&outputs, name).unwrap());
+        let values =
+            ["operation", "pull-request-number", "exit-meaning"].map(|name| action_output(&outputs, name).unwrap());
         assert_eq!(values, [operation, "1", "differences"]);
     }
     assert_eq!(list_pulls(testbed, &repository)[0]["comments"], 1);

@@ -22,7 +22,7 @@ pub(crate) fn opens_one_pull_request_despite_a_gitea_restart(testbed: &Testbed) 
         String::from_utf8(exec_path).unwrap().trim(),
         pushed.display()
     );
-    crate::support::script::script(&shims.join("git"), &text);
+    crate::support::script::write_script(&shims.join("git"), &text);
 
     let args = [&FAILOVER[..], &["--format=json"]].concat();
     let mut command = leeward(testbed, &folder, Some(&token), &args);

@@ -35,7 +35,7 @@ impl<'a> PxcCluster<'a> {
             let keys = ["--from-literal=AWS_ACCESS_KEY_ID=a", "--from-literal=AWS_SECRET_ACCESS_KEY=b"];
             operator.kubernetes.kubectl(&[&secret[..], &keys].concat()).unwrap();
         }
-        let mut manifest = yaml::documents(&cluster_manifest(&namespace)).unwrap().remove(0);
+        let mut manifest = yaml::parse_documents(&cluster_manifest(&namespace)).unwrap().remove(0);
         merge_patch(&mut manifest["spec"], spec_patch);
         Self { testbed, operator, namespace, manifest, access: Some(access) }
     }

@@ -2,10 +2,10 @@
 //!
 //! Each folder of the repository has its own `Application`, which the test brings into one of these states.
 
-use leeward::verify::{Applier, Argo, Outcome};
+use leeward::verify::{ArgoApplication, ControllerState, Outcome};
 use serde_json::{Value, json};
 
-use super::{ExpectedCheck, NEW_SIZE, OLD_SIZE, check_applied, endless_hook, expect_result, files};
+use super::{ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, endless_hook, expect_result, files};
 use crate::controllers::config_map;
 use crate::testbed::Testbed;
 use crate::testbed::argocd::{ArgoApplyMode, ArgoSyncPolicy, application};
@@ -174,8 +174,8 @@ fn check_folder(
     folder: &str,
 ) -> Result<leeward::verify::Check, String> {
     let object = live_application(testbed, folder)?;
-    let argo = Argo { object: &object, root: folder, cluster: "db" };
-    Ok(check_applied(repository, our_commit, &Applier::Argo(argo)))
+    let argo = ArgoApplication { object: &object, root: folder, cluster: "db" };
+    Ok(check_commit_applied(repository, our_commit, &ControllerState::Argo(argo)))
 }
 
 fn live_application(testbed: &Testbed, folder: &str) -> Result<Value, String> {

@@ -2,10 +2,10 @@
 //!
 //! Each folder of the repository has its own `Kustomization`, which the test brings into one of these states.
 
-use leeward::verify::{Applier, Check, Flux, Outcome};
+use leeward::verify::{Check, ControllerState, FluxKustomization, Outcome};
 use serde_json::{Value, json};
 
-use super::{ExpectedCheck, NEW_SIZE, OLD_SIZE, check_applied, expect_result, files};
+use super::{ExpectedCheck, NEW_SIZE, OLD_SIZE, check_commit_applied, expect_result, files};
 use crate::testbed::Testbed;
 use crate::testbed::flux::{deployer_name, kustomization};
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -104,5 +104,9 @@ fn check_folder(
     let object =
         read("kustomize.toolkit.fluxcd.io/v1/namespaces/flux-system/kustomizations", &deployer_name(NAME, folder))?;
     let source = read("source.toolkit.fluxcd.io/v1/namespaces/flux-system/gitrepositories", NAME)?;
-    Ok(check_applied(repository, our_commit, &Applier::Flux(Flux { object: &object, source: Some(&source) })))
+    Ok(check_commit_applied(
+        repository,
+        our_commit,
+        &ControllerState::Flux(FluxKustomization { object: &object, source: Some(&source) }),
+    ))
 }

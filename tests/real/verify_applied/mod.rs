@@ -9,7 +9,7 @@ pub(crate) mod flux;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use leeward::verify::{Applier, Carries, Check, Outcome, applied};
+use leeward::verify::{Check, ContainsChange, ControllerState, Outcome, check_applied};
 use serde_json::{Value, json};
 
 use crate::testbed::gitea::{FileTree, GiteaRepo};
@@ -59,13 +59,17 @@ fn endless_hook(namespace: &str) -> Value {
 }
 
 /// Returns for each of `commits` whether it contains `our_commit`.
-fn find_ancestry(repository: &GiteaRepo<'_>, our_commit: &str, commits: Vec<String>) -> BTreeMap<String, Carries> {
+fn find_ancestry(
+    repository: &GiteaRepo<'_>,
+    our_commit: &str,
+    commits: Vec<String>,
+) -> BTreeMap<String, ContainsChange> {
     let classify = |id: String| {
         let is_known = repository.git(&["cat-file", "-e", &id]).is_ok();
         let carries = match repository.git(&["merge-base", "--is-ancestor", our_commit, &id]) {
-            Ok(_) => Carries::Yes,
-            Err(_) if is_known => Carries::No,
-            Err(_) => Carries::Unknown,
+            Ok(_) => ContainsChange::Yes,
+            Err(_) if is_known => ContainsChange::No,
+            Err(_) => ContainsChange::Unknown,
         };
         (id, carries)
     };
@@ -78,13 +82,13 @@ fn expect_result(expected: ExpectedCheck<'_>, run_check: impl Fn() -> Result<Che
     let result = wait_until(STATUS_TIMEOUT, || {
         let check = run_check()?;
         assert!(outcome == Outcome::Passed || check.outcome != Outcome::Passed, "{folder}: {check:?}");
-        let is_expected = check.outcome == outcome && check.fact.contains(message);
+        let is_expected = check.outcome == outcome && check.message.contains(message);
         if is_expected { Ok(()) } else { Err(format!("{check:?}")) }
     });
     result.map_err(|error| format!("{folder}: {outcome:?}, {message}: {error}")).unwrap();
 }
 
 /// Runs leeward's `applied` check.
-fn check_applied(repository: &GiteaRepo<'_>, our_commit: &str, applier: &Applier<'_>) -> Check {
-    applied(applier, &find_ancestry(repository, our_commit, applier.commits()))
+fn check_commit_applied(repository: &GiteaRepo<'_>, our_commit: &str, applier: &ControllerState<'_>) -> Check {
+    check_applied(applier, &find_ancestry(repository, our_commit, applier.commits()))
 }

@@ -138,8 +138,7 @@ impl FakeKubeApi {
 
     /// Sets a hook that runs before each request, to simulate a controller or a user who changes objects.
     /// The hook receives the request line, such as `GET /path` or `WATCH /path`.
-    // RENAME: before_request
-    pub(crate) fn play(&self, hook: impl FnMut(&str, &mut Objects) + Send + 'static) {
+    pub(crate) fn before_request(&self, hook: impl FnMut(&str, &mut Objects) + Send + 'static) {
         self.state().hook = Some(Box::new(hook));
     }
 
@@ -150,7 +149,7 @@ impl FakeKubeApi {
 
     /// Creates or replaces an object.
     pub(crate) fn put(&self, object: Value) {
-        self.state().store.objects.insert(path_of(&object), object);
+        self.state().store.objects.insert(object_path(&object), object);
     }
 
     /// Edits an existing object.
@@ -158,14 +157,12 @@ impl FakeKubeApi {
         edit(self.state().store.objects.get_mut(path).unwrap_or_else(|| panic!("no object at {path}")));
     }
 
-    // RENAME: set_pod_log
-    pub(crate) fn log(&self, pod: &str, text: &str) {
+    pub(crate) fn set_pod_log(&self, pod: &str, text: &str) {
         self.state().store.pod_logs.insert(pod.to_owned(), text.to_owned());
     }
 
     /// While the server is down, it closes each connection without a response.
-    // RENAME: set_down
-    pub(crate) fn down(&self, is_down: bool) {
+    pub(crate) fn set_down(&self, is_down: bool) {
         self.state().is_down = is_down;
     }
 
@@ -175,8 +172,7 @@ impl FakeKubeApi {
     }
 
     /// Returns the stored objects of a resource, such as `pods`.
-    // RENAME: objects
-    pub(crate) fn all(&self, resource: &str) -> Vec<Value> {
+    pub(crate) fn objects(&self, resource: &str) -> Vec<Value> {
         let mut objects = self.state().store.objects.clone();
         objects.retain(|path, _| path.rsplit('/').nth(1) == Some(resource));
         objects.into_values().collect()
@@ -187,8 +183,7 @@ impl FakeKubeApi {
     }
 
     /// Returns a line such as `GET /path` or `WATCH /path` for each request, in order of arrival.
-    // RENAME: request_lines
-    pub(crate) fn asked(&self) -> Vec<String> {
+    pub(crate) fn request_lines(&self) -> Vec<String> {
         self.requests().iter().map(request_line).collect()
     }
 
@@ -206,9 +201,8 @@ impl FakeKubeApi {
     }
 
     /// Returns whether any request line contains this text.
-    // RENAME: received
-    pub(crate) fn was_asked(&self, text: &str) -> bool {
-        self.asked().iter().any(|line| line.contains(text))
+    pub(crate) fn received(&self, text: &str) -> bool {
+        self.request_lines().iter().any(|line| line.contains(text))
     }
 
     /// Returns the text of a kubeconfig for this server. Its context is named `here`.
@@ -265,14 +259,13 @@ pub(crate) fn serve_json(repo: &TestRepo, bodies: impl IntoIterator<Item = (Stri
         "clusters": [{"name": "c", "cluster": {"server": api.server.url()}}],
         "contexts": [{"name": "prod-a", "context": {"cluster": "c", "user": "u"}}],
     });
-    let path = repo.top().join("kubeconfig");
+    let path = repo.temp_dir().join("kubeconfig");
     std::fs::write(&path, kubeconfig.to_string()).unwrap();
     path
 }
 
 /// Returns the API path of a namespaced object.
-// RENAME: object_path
-pub(crate) fn path_of(object: &Value) -> String {
+pub(crate) fn object_path(object: &Value) -> String {
     let field = |pointer: &str| object.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
     let prefix = responses::api_prefix(field("/apiVersion"));
     let resource = store::resource_name(field("/apiVersion"), field("/kind"));

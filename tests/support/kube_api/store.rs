@@ -6,7 +6,7 @@ use percent_encoding::percent_decode_str;
 use serde_json::{Value, json};
 
 use super::responses::{self, api_group, api_prefix, api_resource, failure, object_not_found};
-use super::{Objects, path_of};
+use super::{Objects, object_path};
 use crate::support::http::{Request, Response};
 use crate::support::repo::NOW;
 
@@ -62,7 +62,7 @@ impl ObjectStore {
     }
 
     fn create(&mut self, mut object: Value) -> Response {
-        let path = path_of(&object);
+        let path = object_path(&object);
         if self.objects.contains_key(&path) {
             return failure(409, "AlreadyExists", &format!("\"{}\" already exists", last_segment(&path)));
         }

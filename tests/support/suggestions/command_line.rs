@@ -18,10 +18,9 @@ const PLACEHOLDER_VALUES: [(&str, &str); 6] = [
 ];
 
 /// Applies a hint such as `--to minio-b` or `leave out --action` to the arguments of a command.
-// RENAME: apply_flag_hint
-pub(crate) fn amended(original: &[String], hint: &str) -> Result<Vec<String>, String> {
+pub(crate) fn apply_flag_hint(original: &[String], hint: &str) -> Result<Vec<String>, String> {
     let removal = hint.strip_prefix("leave out ");
-    let hint_args = words(&format!("leeward {}", removal.unwrap_or(hint)))?;
+    let hint_args = parse_leeward_args(&format!("leeward {}", removal.unwrap_or(hint)))?;
 
     let mut replaced_flags: Vec<&str> = hint_args.iter().filter_map(|arg| flag_name(arg)).collect();
     if replaced_flags.contains(&"--cluster") {
@@ -51,8 +50,7 @@ fn flag_name(arg: &str) -> Option<&str> {
 
 /// Returns the arguments that a shell line passes to leeward, with [`PLACEHOLDER_VALUES`] filled in.
 /// The list is empty if the line does not call leeward.
-// RENAME: parse_leeward_args
-pub(crate) fn words(line: &str) -> Result<Vec<String>, String> {
+pub(crate) fn parse_leeward_args(line: &str) -> Result<Vec<String>, String> {
     static CACHE: Mutex<BTreeMap<String, Vec<String>>> = Mutex::new(BTreeMap::new());
 
     if let Some(args) = CACHE.lock().unwrap().get(line) {

@@ -18,7 +18,7 @@ use leeward::cli::Cli;
 use leeward::model::yaml;
 
 use self::command_line::{OTHER_PROGRAMS, has_placeholder, leeward_line, quote};
-pub(crate) use self::command_line::{amended, words};
+pub(crate) use self::command_line::{apply_flag_hint, parse_leeward_args};
 use self::extract::{Suggestion, SuggestionKind, extract_suggestions};
 use self::sandbox::Sandbox;
 use crate::support::json::merge_json;
@@ -92,7 +92,7 @@ impl OriginalRun<'_> {
 
         let starts_with_program = text.split_once(' ').is_some_and(|(first, _)| OTHER_PROGRAMS.contains(&first));
         let line = if text.starts_with("--") || text.starts_with("leave out --") {
-            leeward_line(&amended(&self.args, text)?)
+            leeward_line(&apply_flag_hint(&self.args, text)?)
         } else if text.contains("leeward ") || starts_with_program {
             text.to_owned()
         } else {
@@ -105,7 +105,7 @@ impl OriginalRun<'_> {
 
     /// Returns whether a line can run inside the test's directory. Fails if the shell or clap rejects it.
     fn can_execute(&self, line: &str) -> Result<bool, String> {
-        let args = words(line)?;
+        let args = parse_leeward_args(line)?;
         if args.is_empty() {
             let is_local_git = line.contains("git ") && !line.contains("push") && !line.contains("config --global");
             return Ok(is_local_git && !has_placeholder(line));
@@ -121,14 +121,14 @@ impl OriginalRun<'_> {
 
     /// Returns a line that repeats the original command with `snippet` merged into `leeward.yaml`.
     fn line_with_config(&self, snippet: &str) -> Result<String, String> {
-        let parse = |text: &str| yaml::documents(text).map_err(|error| format!("it is not YAML: {error}"));
+        let parse = |text: &str| yaml::parse_documents(text).map_err(|error| format!("it is not YAML: {error}"));
         let repo = self.command.get_current_dir().unwrap_or(Path::new("."));
         let existing = std::fs::read_to_string(repo.join("leeward.yaml")).unwrap_or_default();
 
         let mut config = parse(&existing)?.pop().unwrap_or_default();
         merge_json(&mut config, &parse(snippet)?.pop().unwrap_or_default());
 
-        let rerun = leeward_line(&amended(&self.args, "--config suggested.yaml")?);
+        let rerun = leeward_line(&apply_flag_hint(&self.args, "--config suggested.yaml")?);
         Ok(format!("printf %s {} > suggested.yaml; {rerun}", quote(&config.to_string())))
     }
 
@@ -209,7 +209,7 @@ fn only_prints_help(args: &[String]) -> Result<bool, String> {
         return Ok(is_help);
     }
 
-    let is_help = match Cli::read(std::iter::once("leeward").chain(args.iter().map(String::as_str))) {
+    let is_help = match Cli::parse_args(std::iter::once("leeward").chain(args.iter().map(String::as_str))) {
         Ok(_) => false,
         Err(error) if error.use_stderr() => return Err(format!("clap rejects it: {error}")),
         Err(_) => true,

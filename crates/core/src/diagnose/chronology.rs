@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use jiff::{SignedDuration, Timestamp};
 
 use super::cause::Confidence;
-use super::evidence::{DatedLog, Form, Log, Sighting};
+use super::evidence::{DatedLog, Log, LogOrigin, Sighting};
 use super::line_subject::StorageHosts;
 use super::log_time::LogTime;
 use super::meaning::interpret;
@@ -41,14 +41,14 @@ impl Log {
             let (first, last) = upload?;
             Some(if is_newest_first { LinePosition { number: reverse(first.number), ..first } } else { last })
         });
-        self.binlog_at = last_binlog.map_or(0, |line| line.number);
-        self.progress_at = last_chunk.as_ref().map_or(0, |line| line.number);
+        self.last_binlog_line = last_binlog.map_or(0, |line| line.number);
+        self.last_chunk_line = last_chunk.as_ref().map_or(0, |line| line.number);
         self.uploader = last_chunk.and_then(|line| line.writer);
 
         if is_newest_first {
             for sighting in &mut self.sightings {
                 (sighting.first, sighting.last) = (reverse(sighting.last), reverse(sighting.first));
-                std::mem::swap(&mut sighting.first_at, &mut sighting.at);
+                std::mem::swap(&mut sighting.first_time, &mut sighting.last_time);
             }
         }
     }
@@ -57,7 +57,7 @@ impl Log {
     fn is_newest_first(&self, uploads: &[Option<(LinePosition, LinePosition)>]) -> bool {
         let mut lines = Vec::new();
         for sighting in &self.sightings {
-            lines.extend([(sighting.first, sighting.first_at), (sighting.last, sighting.at)]);
+            lines.extend([(sighting.first, sighting.first_time), (sighting.last, sighting.last_time)]);
         }
         for (first, last) in uploads.iter().flatten() {
             lines.extend([(first.number, first.at), (last.number, last.at)]);
@@ -102,13 +102,13 @@ pub(super) fn mark_outdated<'a>(logs: &[DatedLog<'a>], hosts: &StorageHosts) -> 
 fn mark_earlier_backups<'a>(logs: &mut [DatedLog<'a>], hosts: &StorageHosts) {
     let mut start_times: BTreeMap<&'a str, Timestamp> = BTreeMap::new();
     for log in logs.iter().map(|dated| dated.log) {
-        if let (Some(backup), Some(time)) = (&log.about.backup, log.about.at) {
+        if let (Some(backup), Some(time)) = (&log.context.backup, log.context.time) {
             let start = start_times.entry(backup).or_insert(time);
             *start = time.min(*start);
         }
     }
     let sort_key = |log: &'a Log| {
-        let backup = log.about.backup.as_deref()?;
+        let backup = log.context.backup.as_deref()?;
         Some((*start_times.get(backup)?, backup))
     };
     let shows_cause = |log: &Log| {
@@ -134,7 +134,7 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
     let successful = logs.iter().map(|dated| dated.log).filter(|log| is_user_supplied(log) && ends_in_success(log));
     let with_times = successful.filter_map(|log| {
         let succeeded = log.sightings.iter().filter(|sighting| sighting.signature.says == Says::Succeeded);
-        Some((log, succeeded.max_by_key(|sighting| sighting.last)?.at?))
+        Some((log, succeeded.max_by_key(|sighting| sighting.last)?.last_time?))
     });
     with_times.max_by_key(|(_, time)| time.at)
 }
@@ -143,11 +143,12 @@ fn last_success<'a>(logs: &[DatedLog<'a>]) -> Option<(&'a Log, LogTime)> {
 fn ends_before(log: &Log, time: LogTime) -> bool {
     let is_command = |sighting: &&Sighting| matches!(sighting.signature.says, Says::Typed | Says::Scripted);
     let last = log.sightings.iter().filter(|sighting| !is_command(sighting)).max_by_key(|sighting| sighting.last);
-    is_user_supplied(log) && last.and_then(|last| last.at).is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
+    is_user_supplied(log)
+        && last.and_then(|last| last.last_time).is_some_and(|last| time.is_after(last, SignedDuration::ZERO))
 }
 
 fn is_user_supplied(log: &Log) -> bool {
-    log.about.form == Form::Given && !is_probe(&log.name)
+    log.context.source == LogOrigin::Supplied && !is_probe(&log.name)
 }
 
 /// Returns the suffix for a note that relies on `time`. Empty if the time has a zone.

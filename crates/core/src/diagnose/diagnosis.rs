@@ -6,14 +6,14 @@
 use std::cmp::Reverse;
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{DatedLog, Evidence, Form, Log};
-use super::failure_context::Site;
+use super::evidence::{DatedLog, Evidence, Log, LogOrigin};
+use super::failure_context::FailureContext;
 use super::history::{LastSuccesses, LocationHistory, all_locations, is_collector_failing};
 use super::judge::{Judgement, judge_logs};
 use super::line_subject::StorageHosts;
 use super::observed::Observed;
 use super::probe::{is_failed_storage_ambiguous, is_probe_of_other_storage, is_storage_probe, probe_notes};
-use super::probe_comparison::{Contradiction, Mismatch, PlaceSeen, find_contradiction, summarize_probes};
+use super::probe_comparison::{Contradiction, Mismatch, ProbeSummary, find_contradiction, summarize_probes};
 use super::suspect::Suspect;
 
 /// The result of [`diagnose`].
@@ -24,26 +24,22 @@ pub struct Diagnosis {
     /// Other possible causes, most likely first.
     pub others: Vec<Suspect>,
     /// Earlier problems that the evidence shows to be resolved.
-    // RENAME: resolved
-    pub over: Vec<Suspect>,
+    pub resolved: Vec<Suspect>,
     /// A disagreement between the logs and the probe.
     pub contradiction: Option<Contradiction>,
     /// The result of each probe.
-    // RENAME: probes
-    pub places: Vec<PlaceSeen>,
+    pub probes: Vec<ProbeSummary>,
     /// Caveats to show with the diagnosis.
     pub notes: Vec<String>,
     /// Context from the Kubernetes objects, if they were read.
-    // RENAME: context
-    pub site: Option<Site>,
+    pub context: Option<FailureContext>,
     /// Failures at other locations, highest confidence first.
-    pub elsewhere: Vec<Elsewhere>,
+    pub elsewhere: Vec<OtherFailure>,
 }
 
 /// A failure at a location other than the one being diagnosed.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: OtherFailure
-pub struct Elsewhere {
+pub struct OtherFailure {
     /// The names of the storages at that location.
     pub storages: Vec<String>,
     /// The most likely cause.
@@ -73,7 +69,7 @@ fn diagnose_logs(evidence: &Evidence) -> Diagnosis {
 fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     let object_logs = observed.object_logs();
     let successes = LastSuccesses::new(observed);
-    let hosts = StorageHosts::new(&evidence.places, Some(observed));
+    let hosts = StorageHosts::new(&evidence.endpoints, Some(observed));
     let logs_for = |location: Option<&str>| -> Vec<DatedLog<'_>> {
         evidence
             .logs
@@ -92,9 +88,9 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
         }
         // Only use logs from the cluster that are known to belong to that location.
         let mut logs = logs_for(Some(&other));
-        logs.retain(|dated| dated.log.about.form != Form::Given && dated.log.about.storage.is_some());
+        logs.retain(|dated| dated.log.context.source != LogOrigin::Supplied && dated.log.context.storage.is_some());
         other_failures
-            .push(Elsewhere { storages: storages_at(observed, &other), suspect: judge_logs(&logs, &hosts).leading });
+            .push(OtherFailure { storages: storages_at(observed, &other), suspect: judge_logs(&logs, &hosts).leading });
     }
 
     let mut logs = logs_for(location.as_deref());
@@ -105,7 +101,7 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
     logs.retain(|dated| !is_probe_of_other_storage(dated.log, failed_storage));
 
     let leading = judge_logs(&logs, &hosts).leading;
-    let context = Site::new(observed, &location, storages, &leading);
+    let context = FailureContext::new(observed, &location, storages, &leading);
     build_diagnosis(evidence, &logs, Some(context), other_failures)
 }
 
@@ -113,10 +109,10 @@ fn diagnose_cluster(evidence: &Evidence, observed: &Observed) -> Diagnosis {
 fn build_diagnosis(
     evidence: &Evidence,
     logs: &[DatedLog<'_>],
-    context: Option<Site>,
-    mut elsewhere: Vec<Elsewhere>,
+    context: Option<FailureContext>,
+    mut elsewhere: Vec<OtherFailure>,
 ) -> Diagnosis {
-    let hosts = StorageHosts::new(&evidence.places, evidence.observed.as_ref());
+    let hosts = StorageHosts::new(&evidence.endpoints, evidence.observed.as_ref());
     let Judgement { mut leading, others, resolved, mut notes } = judge_logs(logs, &hosts);
     notes.extend(probe_notes(&evidence.logs));
 
@@ -131,14 +127,14 @@ fn build_diagnosis(
     elsewhere.sort_by_key(|other| Reverse(other.suspect.confidence));
 
     let probes = summarize_probes(&evidence.logs);
-    Diagnosis { leading, others, over: resolved, contradiction, places: probes, notes, site: context, elsewhere }
+    Diagnosis { leading, others, resolved, contradiction, probes, notes, context, elsewhere }
 }
 
 /// Weakens a `Healthy` result if the cluster is paused or has no schedule: earlier successes then do not show that
 /// another backup will run.
 fn downgrade_if_no_backup_is_due(leading: &mut Suspect, observed: &Observed) {
     let is_paused = observed.cluster.as_ref().is_some_and(|cluster| cluster.is_paused);
-    let has_no_schedule = observed.block.as_ref().is_some_and(|spec| spec.schedules.is_empty());
+    let has_no_schedule = observed.backup_spec.as_ref().is_some_and(|spec| spec.schedules.is_empty());
     if leading.cause == Cause::Healthy && (is_paused || has_no_schedule) {
         leading.confidence = Confidence::Possible;
     }
@@ -156,16 +152,16 @@ pub fn failing_storage(observed: &Observed) -> Option<String> {
 /// Returns whether `log` belongs to a storage at `location`. Also true if the storage or the location is unknown.
 fn may_concern_location(observed: &Observed, log: &Log, location: Option<&str>) -> bool {
     let Some(location) = location else { return true };
-    log.about.storage.as_deref().is_none_or(|storage| observed.place(storage) == location)
+    log.context.storage.as_deref().is_none_or(|storage| observed.storage_location(storage) == location)
 }
 
 /// Returns the names of the storages at `location`: failing ones first, then those that a schedule uses.
 fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
-    let configured = observed.block.iter().flat_map(|spec| spec.storages.values());
+    let configured = observed.backup_spec.iter().flat_map(|spec| spec.storages.values());
     let mut storages: Vec<&str> =
         configured.filter(|storage| storage.endpoint() == location).map(|storage| storage.name.as_str()).collect();
     let backup_storages = observed.backups.iter().rev().map(|backup| backup.storage.as_str());
-    for storage in backup_storages.filter(|storage| observed.place(storage) == location) {
+    for storage in backup_storages.filter(|storage| observed.storage_location(storage) == location) {
         if !storages.contains(&storage) {
             storages.push(storage);
         }
@@ -173,7 +169,7 @@ fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
     let history = LocationHistory::new(observed, location);
     let is_failing = |name: &str| history.failing.iter().any(|backup| backup.storage == name);
     let is_scheduled =
-        |name: &str| observed.block.as_ref().is_some_and(|spec| spec.schedules_on(name).next().is_some());
+        |name: &str| observed.backup_spec.as_ref().is_some_and(|spec| spec.schedules_on(name).next().is_some());
     storages.sort_by_key(|name| (!is_failing(name), !is_scheduled(name), (*name).to_owned()));
     storages.into_iter().map(str::to_owned).collect()
 }
@@ -181,15 +177,15 @@ fn storages_at(observed: &Observed, location: &str) -> Vec<String> {
 /// Chooses the location to diagnose: the requested storage's, else the one that failed last, else one that is in use.
 fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) -> Option<String> {
     if let Some(storage) = requested_storage {
-        return Some(observed.place(storage));
+        return Some(observed.storage_location(storage));
     }
     if let Some(location) = failing_locations(observed).into_iter().next() {
         return Some(location);
     }
-    if let Some(spec) = &observed.block {
+    if let Some(spec) = &observed.backup_spec {
         let scheduled = spec.schedules.first().map(|schedule| schedule.storage.as_str());
-        if let Some(storage) = scheduled.or(spec.pitr_on()) {
-            return Some(observed.place(storage));
+        if let Some(storage) = scheduled.or(spec.active_pitr_storage()) {
+            return Some(observed.storage_location(storage));
         }
     }
     all_locations(observed).into_iter().next()
@@ -197,11 +193,15 @@ fn location_to_diagnose(observed: &Observed, requested_storage: Option<&str>) ->
 
 /// Returns the locations with a failing Backup, a missed run or a failing binlog collector, most recent failure first.
 pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
-    let collector_location =
-        observed.block.as_ref().and_then(|spec| spec.pitr_on()).map(|storage| observed.place(storage));
+    let collector_location = observed
+        .backup_spec
+        .as_ref()
+        .and_then(|spec| spec.active_pitr_storage())
+        .map(|storage| observed.storage_location(storage));
     let is_collector_down = is_collector_failing(observed);
     let last_missed_run = |location: &str| {
-        let schedules = observed.missed_runs.iter().filter(|schedule| observed.place(&schedule.storage) == location);
+        let schedules =
+            observed.missed_runs.iter().filter(|schedule| observed.storage_location(&schedule.storage) == location);
         schedules.filter_map(|schedule| schedule.missed.as_ref()?.last_without).max()
     };
     let mut failing = Vec::new();
@@ -210,7 +210,7 @@ pub(super) fn failing_locations(observed: &Observed) -> Vec<String> {
         let last_failed_backup = history.failing.last().and_then(|backup| backup.meta.created);
         let mut last_failure = last_failed_backup.max(last_missed_run(&location));
         if is_collector_down && collector_location.as_ref() == Some(&location) {
-            last_failure = last_failure.max(Some(observed.at));
+            last_failure = last_failure.max(Some(observed.read_at));
         }
         if let Some(time) = last_failure {
             failing.push((time, history.failing.len(), location));

@@ -23,54 +23,44 @@ pub struct Evidence {
     /// The name of the failed storage, if known. Probes of other storages are then not used to find the cause.
     pub storage: Option<String>,
     /// The `host:port` of each storage that is known without reading the cluster.
-    // RENAME: endpoints
-    pub places: Vec<String>,
+    pub endpoints: Vec<String>,
 }
 
 /// The source of a log and the objects that it belongs to.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-// RENAME: LogContext
-pub struct About {
+pub struct LogContext {
     /// Where the lines come from.
-    // RENAME: source
-    pub form: Form,
+    pub source: LogOrigin,
     /// The name of the Backup that the log belongs to.
     pub backup: Option<String>,
     /// The name of the storage that the log belongs to.
     pub storage: Option<String>,
     /// When the log started, or when the reported state was reached.
-    // RENAME: time
-    pub at: Option<Timestamp>,
+    pub time: Option<Timestamp>,
     /// Caps the confidence for sources that may only repeat the errors of other components.
-    // RENAME: max_confidence
-    pub at_most: Option<Confidence>,
+    pub max_confidence: Option<Confidence>,
     /// Whether the log belongs to the binlog collector, which uploads independently of backups.
     pub is_from_collector: bool,
 }
 
 /// Where the lines of a log come from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-// RENAME: LogOrigin
-pub enum Form {
+pub enum LogOrigin {
     /// Supplied by the user, or produced by a probe.
     #[default]
-    // RENAME: Supplied
-    Given,
+    Supplied,
     /// Read from a container in the cluster.
-    // RENAME: Container
-    Live,
+    Container,
     /// Generated from the status of a Kubernetes object. Such lines are cited without a line number.
-    // RENAME: ObjectStatus
-    State,
+    ObjectStatus,
 }
 
 /// Identifies the log of one container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: ContainerLogId
-pub struct Spoken {
+pub struct ContainerLogId {
     /// The pod's role.
-    pub role: Role,
+    pub role: PodRole,
     /// The namespace of the pod.
     pub namespace: String,
     /// The pod.
@@ -84,8 +74,7 @@ pub struct Spoken {
 /// The role of a pod in making backups.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-// RENAME: PodRole
-pub enum Role {
+pub enum PodRole {
     /// A pod of a backup's Job.
     Backup,
     /// The binlog collector.
@@ -94,10 +83,9 @@ pub enum Role {
     Operator,
 }
 
-impl Role {
+impl PodRole {
     /// Returns the label for these pods in the list of failed reads.
-    // RENAME: pods_label
-    pub fn pods(self) -> &'static str {
+    pub fn pods_label(self) -> &'static str {
         match self {
             Self::Backup => "pods of backups",
             Self::Collector => "pods of the collector of binlogs",
@@ -106,7 +94,7 @@ impl Role {
     }
 }
 
-impl Spoken {
+impl ContainerLogId {
     /// Returns the name of the log in reports.
     pub fn name(&self) -> String {
         let suffix = if self.is_previous { ", run before" } else { "" };
@@ -138,8 +126,7 @@ pub struct Log {
     /// The name of the log in reports.
     pub name: String,
     /// The source of the log and the objects that it belongs to.
-    // RENAME: context
-    pub about: About,
+    pub context: LogContext,
     /// The number of lines.
     pub lines: u64,
     /// The size in bytes.
@@ -149,11 +136,9 @@ pub struct Log {
     /// The matching lines, grouped by signature, in order of first occurrence.
     pub sightings: Vec<Sighting>,
     /// The last line that reports an uploaded backup chunk, or 0 if there is none.
-    // RENAME: last_chunk_line
-    pub progress_at: u64,
+    pub last_chunk_line: u64,
     /// The last line that reports an uploaded binlog, or 0 if there is none.
-    // RENAME: last_binlog_line
-    pub binlog_at: u64,
+    pub last_binlog_line: u64,
     /// The pod that uploaded the last chunk, if the log combines several pods.
     pub(super) uploader: Option<String>,
     /// A probe's summary of its steps. Empty for other logs.
@@ -178,19 +163,16 @@ pub struct Sighting {
     /// The position of the latest line.
     pub last: u64,
     /// The timestamp of the earliest line, if it has one.
-    // RENAME: first_time
-    pub(super) first_at: Option<LogTime>,
+    pub(super) first_time: Option<LogTime>,
     /// The timestamp of the latest line, if it has one.
-    // RENAME: last_time
-    pub(super) at: Option<LogTime>,
+    pub(super) last_time: Option<LogTime>,
     /// The first few distinct lines, with secrets masked.
-    pub lines: Vec<Line>,
+    pub lines: Vec<MatchedLine>,
 }
 
 /// A log line that matches a signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: MatchedLine
-pub struct Line {
+pub struct MatchedLine {
     /// The line number, starting at 1.
     pub number: u64,
     /// The text, with secrets masked.
@@ -226,7 +208,7 @@ impl Log {
             (LineSubject::from_line(text), pod_prefix(text).map(str::to_owned))
         };
         let is_from_collector =
-            self.about.is_from_collector || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
+            self.context.is_from_collector || COLLECTOR_PHRASES.iter().any(|phrase| text.contains(phrase));
         let is_same_group = |sighting: &Sighting| {
             let group = (&sighting.subject, sighting.is_from_collector, &sighting.writer);
             has_signature(&sighting) && group == (&subject, is_from_collector, &writer)
@@ -240,8 +222,8 @@ impl Log {
                 count: 0,
                 first: number,
                 last: number,
-                first_at: time,
-                at: time,
+                first_time: time,
+                last_time: time,
                 lines: Vec::new(),
             });
             self.sightings.len() - 1
@@ -249,11 +231,11 @@ impl Log {
         let sighting = &mut self.sightings[index];
         sighting.count += 1;
         sighting.last = number;
-        sighting.at = time;
+        sighting.last_time = time;
         let is_new = sighting.lines.len() < MAX_SAMPLE_LINES
             && !sighting.lines.iter().any(|line| differ_only_in_digits(&line.text, text));
         if is_new {
-            sighting.lines.push(Line { number, text: text.to_owned() });
+            sighting.lines.push(MatchedLine { number, text: text.to_owned() });
         }
     }
 }

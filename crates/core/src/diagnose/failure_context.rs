@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::cause::{Cause, Side};
 use super::history::{LocationHistory, all_locations, is_collector_failing};
-use super::observed::{Observed, Unseen};
+use super::observed::{FailedRead, Observed};
 use super::obstacle::find_obstacles;
 use super::suspect::Suspect;
 use crate::model::finding::Finding;
@@ -18,8 +18,7 @@ const DELETION_GRACE: SignedDuration = SignedDuration::from_mins(2);
 
 /// The state of one cluster's backups at the diagnosed location (storage endpoint).
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: FailureContext
-pub struct Site {
+pub struct FailureContext {
     /// The cluster: `namespace/name`.
     pub cluster: String,
     /// Its namespace.
@@ -29,27 +28,23 @@ pub struct Site {
     /// The endpoint that the storages share, if known.
     pub endpoint: Option<String>,
     /// The period in which backups have been failing.
-    pub since: Option<Since>,
+    pub since: Option<FailurePeriod>,
     /// The last successful backup at the location.
-    pub last_good: Option<Good>,
+    pub last_good: Option<LastGoodBackup>,
     /// The Backups that are being deleted along with their data.
-    // RENAME: pending_deletions
-    pub going: Vec<Going>,
+    pub pending_deletions: Vec<PendingDeletion>,
     /// Other obstacles to backups, and gaps in the evidence.
     pub findings: Vec<Finding>,
     /// The components that the objects show to be working, each with the reason.
-    // RENAME: ruled_out
-    pub cleared: Vec<String>,
+    pub ruled_out: Vec<String>,
     /// The Kubernetes reads that failed.
-    // RENAME: failed_reads
-    pub unseen: Vec<Unseen>,
+    pub failed_reads: Vec<FailedRead>,
 }
 
 /// The failures since the last successful backup.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Since")]
-// RENAME: FailurePeriod
-pub struct Since {
+pub struct FailurePeriod {
     /// The first failure after the last success.
     pub at: Timestamp,
     /// How many Backups failed.
@@ -63,8 +58,7 @@ pub struct Since {
 /// The last successful backup at a location.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "GoodBackup")]
-// RENAME: LastGoodBackup
-pub struct Good {
+pub struct LastGoodBackup {
     /// The name of the Backup.
     pub name: String,
     /// When the backup completed.
@@ -76,8 +70,7 @@ pub struct Good {
 /// A Backup that is being deleted (docs/operator.md 12.6).
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Going")]
-// RENAME: PendingDeletion
-pub struct Going {
+pub struct PendingDeletion {
     /// The name of the Backup.
     pub name: String,
     /// Its storage.
@@ -92,7 +85,7 @@ pub struct Going {
     pub index: usize,
 }
 
-impl Site {
+impl FailureContext {
     /// Collects the context for `location`, where `leading` is the most likely cause.
     pub(super) fn new(observed: &Observed, location: &str, storages: Vec<String>, leading: &Suspect) -> Self {
         let history = LocationHistory::new(observed, location);
@@ -102,14 +95,14 @@ impl Site {
         let since = failure_period(observed, &history);
         let is_healthy = leading.cause == Cause::Healthy;
         Self {
-            cluster: observed.short(),
+            cluster: observed.qualified_name(),
             namespace: observed.namespace.clone(),
             endpoint: has_endpoint.then(|| history.location.clone()),
             last_good: last_good(observed, location),
-            going: pending_deletions(observed, location, since.is_some() && !is_healthy),
+            pending_deletions: pending_deletions(observed, location, since.is_some() && !is_healthy),
             findings: find_obstacles(observed, &history, leading),
-            cleared: ruled_out_components(observed, location, leading, since.as_ref()),
-            unseen: observed.unseen.clone(),
+            ruled_out: ruled_out_components(observed, location, leading, since.as_ref()),
+            failed_reads: observed.failed_reads.clone(),
             since,
             storages,
         }
@@ -117,13 +110,13 @@ impl Site {
 }
 
 /// Counts the failures since the last success. Returns `None` if there are none.
-fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<Since> {
+fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<FailurePeriod> {
     let schedules =
-        observed.missed_runs.iter().filter(|schedule| observed.place(&schedule.storage) == history.location);
+        observed.missed_runs.iter().filter(|schedule| observed.storage_location(&schedule.storage) == history.location);
     let missed: Vec<_> = schedules.filter_map(|schedule| schedule.missed.as_ref()).collect();
     let failure_times = history.failing.iter().filter_map(|backup| backup.meta.created);
     let failed = history.failing.iter().filter(|backup| backup.state == BackupState::Failed).count();
-    Some(Since {
+    Some(FailurePeriod {
         at: failure_times.chain(missed.iter().filter_map(|runs| runs.first_without)).min()?,
         failed,
         unfinished: history.failing.len() - failed,
@@ -132,22 +125,25 @@ fn failure_period(observed: &Observed, history: &LocationHistory<'_>) -> Option<
 }
 
 /// Returns the last successful backup at `location` that is not being deleted.
-fn last_good(observed: &Observed, location: &str) -> Option<Good> {
+fn last_good(observed: &Observed, location: &str) -> Option<LastGoodBackup> {
     let is_good = |backup: &&BackupObject| backup.state == BackupState::Succeeded && backup.meta.deleted.is_none();
     let good =
         observed.backups_at(location).filter(is_good).max_by_key(|backup| backup.completed.or(backup.meta.created))?;
     let schedule = good.schedule.as_deref().map(str::to_owned);
-    Some(Good { name: good.meta.name.clone(), at: good.completed.or(good.meta.created)?, schedule })
+    Some(LastGoodBackup { name: good.meta.name.clone(), at: good.completed.or(good.meta.created)?, schedule })
 }
 
 /// Returns the Backups at `location` whose data will be deleted as soon as the storage works again.
-fn pending_deletions(observed: &Observed, location: &str, is_failing: bool) -> Vec<Going> {
+fn pending_deletions(observed: &Observed, location: &str, is_failing: bool) -> Vec<PendingDeletion> {
     let is_overdue = |backup: &&BackupObject| {
-        backup.meta.deleted.is_some_and(|deleted| is_failing || observed.at.duration_since(deleted) > DELETION_GRACE)
+        backup
+            .meta
+            .deleted
+            .is_some_and(|deleted| is_failing || observed.read_at.duration_since(deleted) > DELETION_GRACE)
     };
     let to_pending_deletion = |backup: &BackupObject| {
         let index = backup.data_finalizer(None)?;
-        Some(Going {
+        Some(PendingDeletion {
             name: backup.meta.name.clone(),
             storage: backup.storage.clone(),
             destination: backup.destination.clone(),
@@ -164,7 +160,7 @@ fn ruled_out_components(
     observed: &Observed,
     location: &str,
     leading: &Suspect,
-    failures: Option<&Since>,
+    failures: Option<&FailurePeriod>,
 ) -> Vec<String> {
     if !matches!(leading.cause.side(), Side::Storage | Side::Cluster) {
         return Vec::new();

@@ -5,7 +5,7 @@
 
 use super::cause::{Cause, Confidence};
 use super::chronology::mark_outdated;
-use super::evidence::{DatedLog, Form, Log, Sighting};
+use super::evidence::{DatedLog, Log, LogOrigin, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
 use super::meaning::{Meaning, Resolution, interpret, relevance, resolution};
 use super::outcome::{healthy_or_unknown, log_caveats};
@@ -100,7 +100,7 @@ fn other_host_notes(logs: &[&Log], hosts: &StorageHosts) -> Vec<String> {
             }
             Relevance::Unrelated => format!("`{}`, which is not a storage of the cluster", host.unwrap_or_default()),
         };
-        let has_numbers = log.about.form != Form::State;
+        let has_numbers = log.context.source != LogOrigin::ObjectStatus;
         let line = if has_numbers { format!(", line {},", sighting.lines[0].number) } else { String::new() };
         let note = format!("`{}`{line} is about {subject}: ignored", log.name);
         if notes.len() < MAX_OTHER_HOST_NOTES && !notes.contains(&note) {

@@ -195,7 +195,7 @@ pub(super) struct StorageHosts {
 impl StorageHosts {
     /// Combines `endpoints` with those in the cluster's `spec.backup` and its Backups.
     pub(super) fn new(endpoints: &[String], observed: Option<&Observed>) -> Self {
-        let spec = observed.and_then(|observed| observed.block.as_ref());
+        let spec = observed.and_then(|observed| observed.backup_spec.as_ref());
         let configured = spec.into_iter().flat_map(|spec| spec.storages.values()).map(Storage::endpoint);
         // Backups record past endpoints only. Without the spec, they would make a current storage look unrelated.
         let backups = observed.into_iter().filter(|_| spec.is_some()).flat_map(|observed| &observed.backups);

@@ -4,7 +4,7 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-use crate::model::location::authority_of;
+use crate::model::location::canonical_endpoint;
 
 /// The maximum number of bytes around a match that are examined.
 pub(super) const WINDOW: usize = 4096;
@@ -78,7 +78,7 @@ pub(super) fn endpoint(line: &str) -> Option<String> {
 
 /// Returns the hosts and ports of the URLs in a line.
 pub(super) fn authorities(line: &str) -> impl Iterator<Item = String> {
-    URL.find_iter(line).map(|found| authority_of(found.as_str().trim_end_matches([':', '.'])))
+    URL.find_iter(line).map(|found| canonical_endpoint(found.as_str().trim_end_matches([':', '.'])))
 }
 
 /// Trims a line and truncates it for display.
@@ -100,13 +100,13 @@ pub(super) fn regex(pattern: &str) -> Regex {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::redact::line::bare;
+    use crate::redact::line::decode_log_line;
 
     #[test]
     fn takes_off_colours_and_the_quoting_of_json() {
-        let line = bare(b"\x1b[31merror\x1b[0m: secret \\\"x\\\" not found\r");
+        let line = decode_log_line(b"\x1b[31merror\x1b[0m: secret \\\"x\\\" not found\r");
         assert_eq!(unquoted(&line), "error: secret \"x\" not found");
-        assert_eq!(bare(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
+        assert_eq!(decode_log_line(b"caf\xe9 \xff"), "caf\u{fffd} \u{fffd}");
         let long = format!("{}AccessDenied{}", "\u{e4}".repeat(5_000), "b".repeat(10_000));
         let excerpt = around(&long, 10_000);
         assert!(excerpt.contains("AccessDenied") && excerpt.len() <= WINDOW, "{}", excerpt.len());

@@ -3,10 +3,10 @@
 use jiff::Timestamp;
 
 use super::cause::Confidence;
-use super::evidence::{About, Form, Role, Spoken};
+use super::evidence::{ContainerLogId, LogContext, LogOrigin, PodRole};
 use super::history::{LocationHistory, all_locations};
 use super::log_time::LogTime;
-use super::observed::{BACKUPS, Observed};
+use super::observed::{BACKUPS_LABEL, Observed};
 use crate::model::observed::{BackupState, ContainerState, PodState};
 
 /// How many failing Backups are inspected for each location.
@@ -17,51 +17,49 @@ const BACKUP_CONTAINER: &str = "xtrabackup";
 impl Observed {
     /// Returns the logs of the backup pods (oldest first), the binlog collector and the operator.
     /// Containers that have never started have no log and are skipped.
-    // RENAME: logs_to_read
-    pub fn logs_wanted(&self) -> Vec<Spoken> {
+    pub fn logs_to_read(&self) -> Vec<ContainerLogId> {
         let backups = self.backups_to_inspect();
         let mut logs = Vec::new();
         for pod in self.pods.iter().filter(|pod| backups.contains(&pod.backup.as_str())) {
             for container in &pod.containers {
                 if has_started(container) && (container.name == BACKUP_CONTAINER || has_failed(container)) {
-                    logs.push(log_id(Role::Backup, pod, container));
+                    logs.push(log_id(PodRole::Backup, pod, container));
                 }
             }
         }
         for pod in &self.collectors {
             for container in pod.containers.iter().filter(|container| has_started(container)) {
-                let current = log_id(Role::Collector, pod, container);
+                let current = log_id(PodRole::Collector, pod, container);
                 if container.restarts > 0 {
-                    logs.push(Spoken { is_previous: true, ..current.clone() });
+                    logs.push(ContainerLogId { is_previous: true, ..current.clone() });
                 }
                 logs.push(current);
             }
         }
         for pod in &self.operators {
             if let Some(container) = pod.containers.iter().find(|container| container.is_running) {
-                logs.push(log_id(Role::Operator, pod, container));
+                logs.push(log_id(PodRole::Operator, pod, container));
             }
         }
         logs
     }
 
     /// Returns the Backup, storage and time that a container's log belongs to.
-    // RENAME: log_context
-    pub fn about(&self, log_id: &Spoken) -> About {
+    pub fn log_context(&self, log_id: &ContainerLogId) -> LogContext {
         let find = |pods: &[PodState]| pods.iter().find(|pod| pod.meta.name == log_id.pod).cloned();
         let context = match log_id.role {
-            Role::Backup => find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created)),
-            Role::Collector => find(&self.collectors).map(|pod| self.collector_context(&pod)),
+            PodRole::Backup => find(&self.pods).map(|pod| self.backup_context(&pod.backup, pod.meta.created)),
+            PodRole::Collector => find(&self.collectors).map(|pod| self.collector_context(&pod)),
             // The operator may only be repeating an error from the storage or the database.
-            Role::Operator => Some(About { at_most: Some(Confidence::Likely), ..About::default() }),
+            PodRole::Operator => Some(LogContext { max_confidence: Some(Confidence::Likely), ..LogContext::default() }),
         };
-        About { form: Form::Live, ..context.unwrap_or_default() }
+        LogContext { source: LogOrigin::Container, ..context.unwrap_or_default() }
     }
 
     /// Returns the names of the newest failing Backups at each location, and of the last failed one even if a success
     /// followed it. If Backups could not be read, the names come from the newest pods.
     fn backups_to_inspect(&self) -> Vec<&str> {
-        if self.cannot_see(BACKUPS) {
+        if self.failed_to_read(BACKUPS_LABEL) {
             let mut names: Vec<&str> = self.pods.iter().rev().map(|pod| pod.backup.as_str()).collect();
             names.dedup();
             names.truncate(MAX_FAILING_BACKUPS);
@@ -79,8 +77,8 @@ impl Observed {
 }
 
 /// Identifies the current log of a container.
-fn log_id(role: Role, pod: &PodState, container: &ContainerState) -> Spoken {
-    Spoken {
+fn log_id(role: PodRole, pod: &PodState, container: &ContainerState) -> ContainerLogId {
+    ContainerLogId {
         role,
         namespace: pod.meta.namespace.clone(),
         pod: pod.meta.name.clone(),
@@ -90,17 +88,16 @@ fn log_id(role: Role, pod: &PodState, container: &ContainerState) -> Spoken {
 }
 
 fn has_failed(container: &ContainerState) -> bool {
-    container.ended.as_ref().is_some_and(|(code, _)| *code != 0)
+    container.terminated.as_ref().is_some_and(|(code, _)| *code != 0)
 }
 
 /// Returns whether a container ever ran.
 fn has_started(container: &ContainerState) -> bool {
-    container.is_running || container.ended.is_some() || container.restarts > 0
+    container.is_running || container.terminated.is_some() || container.restarts > 0
 }
 
 /// Selects the lines of the operator's log that concern one cluster and are not older than its last successful backup.
-// RENAME: OperatorLogFilter
-pub struct OperatorLines {
+pub struct OperatorLogFilter {
     /// A line must contain one of these, such as `"name":"cluster1"`.
     names: Vec<String>,
     /// A line must also contain this, such as `"namespace":"pxc"`.
@@ -109,10 +106,9 @@ pub struct OperatorLines {
     since: Option<Timestamp>,
 }
 
-impl OperatorLines {
+impl OperatorLogFilter {
     /// Creates a filter for the observed cluster and its Backups.
-    // RENAME: new
-    pub fn of(observed: &Observed) -> Self {
+    pub fn new(observed: &Observed) -> Self {
         let cluster_fields = ["name", "cluster"].map(|field| format!("\"{field}\":\"{}\"", observed.name));
         let backups = observed.backups.iter().map(|backup| format!("\"name\":\"{}\"", backup.meta.name));
         let successful = observed.backups.iter().filter(|backup| backup.state == BackupState::Succeeded);
@@ -124,8 +120,7 @@ impl OperatorLines {
     }
 
     /// Returns whether `line` passes the filter.
-    // RENAME: matches
-    pub fn concerns(&self, line: &str) -> bool {
+    pub fn matches(&self, line: &str) -> bool {
         let compact = line.replace("\": \"", "\":\"");
         let is_old = self.since.zip(LogTime::from_line(line)).is_some_and(|(since, time)| time.at < since);
         compact.contains(&self.namespace) && self.names.iter().any(|name| compact.contains(name)) && !is_old
@@ -138,7 +133,7 @@ mod tests {
 
     #[test]
     fn filter_skips_old_lines_and_other_clusters() {
-        let filter = OperatorLines {
+        let filter = OperatorLogFilter {
             names: vec!["\"name\":\"db\"".to_owned()],
             namespace: "\"namespace\":\"pxc\"".to_owned(),
             since: "2026-11-22T03:00:00Z".parse().ok(),
@@ -153,7 +148,7 @@ mod tests {
             (r#"{"namespace":"other","name":"db"}"#, false),
             ("goroutine 1 [running]:", false),
         ] {
-            assert_eq!(filter.concerns(line), expected, "{line}");
+            assert_eq!(filter.matches(line), expected, "{line}");
         }
     }
 }

@@ -4,7 +4,7 @@
 //! colour codes.
 
 use super::line_decoder::{LineDecoder, truncate_overlong};
-use crate::redact::line::{Before, bare};
+use crate::redact::line::{MultilineRedactor, decode_log_line};
 
 #[cfg(test)]
 mod properties;
@@ -13,7 +13,7 @@ mod properties;
 pub struct Masker {
     lines: LineDecoder,
     /// Remembers earlier lines, because a secret can span several.
-    redactor: Before,
+    redactor: MultilineRedactor,
 }
 
 impl Default for Masker {
@@ -25,7 +25,7 @@ impl Default for Masker {
 impl Masker {
     /// Creates a masker for a new log.
     pub fn new() -> Self {
-        Self { lines: LineDecoder::new(false), redactor: Before::default() }
+        Self { lines: LineDecoder::new(false), redactor: MultilineRedactor::default() }
     }
 
     /// Also undoes copy-and-paste damage, such as wrapped lines.
@@ -50,7 +50,7 @@ impl Masker {
         let mut out = Vec::with_capacity(lines.len());
         for line in lines.split_inclusive(|byte| *byte == b'\n') {
             let text = line.strip_suffix(b"\n").unwrap_or(line);
-            out.extend(self.redactor.line(&bare(&truncate_overlong(text))).into_bytes());
+            out.extend(self.redactor.redact_next(&decode_log_line(&truncate_overlong(text))).into_bytes());
             out.extend(&line[text.len()..]);
         }
         out

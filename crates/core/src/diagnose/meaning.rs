@@ -8,7 +8,7 @@ use regex::Regex;
 
 use super::cause::{Cause, Confidence, Side};
 use super::chronology::SUPERSEDE_AFTER;
-use super::evidence::{Form, Line, Log, Sighting};
+use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_subject::{Relevance, StorageHosts};
 use super::line_text::regex;
 use super::probe::{is_probe, max_confidence};
@@ -48,7 +48,7 @@ pub(super) fn interpret(log: &Log, sighting: &Sighting, hosts: &StorageHosts) ->
     let may_affect_only_user =
         (cause.is_connection_failure() || cause.is_credential_failure()) && is_from_manual_command(log, sighting);
     let limit = if may_affect_only_user { Confidence::Possible } else { max_confidence(log, cause) };
-    let limit = log.about.at_most.unwrap_or(Confidence::Certain).min(limit);
+    let limit = log.context.max_confidence.unwrap_or(Confidence::Certain).min(limit);
     let confidence = limit.min(confidence);
 
     let relevance = relevance(log, sighting, hosts);
@@ -81,15 +81,15 @@ fn is_from_manual_command(log: &Log, sighting: &Sighting) -> bool {
     let commands = log.sightings.iter().filter(|other| matches!(other.signature.says, Says::Typed | Says::Scripted));
     let commands: Vec<(u64, Says)> =
         commands.flat_map(|other| other.lines.iter().map(|line| (line.number, other.signature.says))).collect();
-    let is_manual = |line: &Line| {
+    let is_manual = |line: &MatchedLine| {
         let distance = |position: u64| line.number.abs_diff(position);
         let nearby = commands.iter().filter(|(position, _)| distance(*position) <= MAX_COMMAND_DISTANCE);
         match nearby.min_by_key(|(position, _)| distance(*position)) {
-            Some((_, says)) => *says == Says::Typed && sighting.at.is_none(),
+            Some((_, says)) => *says == Says::Typed && sighting.last_time.is_none(),
             None => MANUAL_CLIENT_PHRASES.split('|').any(|phrase| line.text.contains(phrase)),
         }
     };
-    log.about.form == Form::Given && sighting.lines.iter().all(is_manual)
+    log.context.source == LogOrigin::Supplied && sighting.lines.iter().all(is_manual)
 }
 
 /// Adjusts the cause and confidence of a signature to the log in which it matched.
@@ -99,11 +99,11 @@ fn adjust_for_log(log: &Log, sighting: &Sighting, cause: Cause, confidence: Conf
         // A probe writes to no volume, so the full disk is the server's.
         Cause::BufferFull if is_probe(&log.name) => (Cause::StorageFull, confidence.min(Confidence::Likely)),
         // Chunks were uploaded to S3, so this backup did not use a volume (docs/operator.md 12.23).
-        Cause::BufferFull if sighting.signature.id == EMPTY_BACKUP_SIGNATURE && log.progress_at > 0 => {
+        Cause::BufferFull if sighting.signature.id == EMPTY_BACKUP_SIGNATURE && log.last_chunk_line > 0 => {
             (Cause::DatabaseSide, Confidence::Possible)
         }
         // The key worked earlier in this log, so a proxy or a clock may be at fault.
-        Cause::SecretKeyWrong if is_before(log.progress_at) || is_before(log.binlog_at) => {
+        Cause::SecretKeyWrong if is_before(log.last_chunk_line) || is_before(log.last_binlog_line) => {
             (cause, Confidence::Possible)
         }
         _ => (cause, confidence),
@@ -120,12 +120,12 @@ fn is_endpoint_unresolvable(log: &Log) -> bool {
         Says::Succeeded => true,
         _ => false,
     };
-    is_probe_failed && log.progress_at == 0 && !log.sightings.iter().any(got_past_dns)
+    is_probe_failed && log.last_chunk_line == 0 && !log.sightings.iter().any(got_past_dns)
 }
 
 /// Returns whether the storage accepted parts of an upload before the connection broke, which shows that it is up.
 fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
-    let uploaded = if sighting.is_from_collector { log.binlog_at } else { log.progress_at };
+    let uploaded = if sighting.is_from_collector { log.last_binlog_line } else { log.last_chunk_line };
     // S3 numbers parts from 1 (first group), and xbcloud from 0 (second group).
     let is_later_part = |found: regex::Captures<'_>| match (found.get(1), found.get(2)) {
         (Some(number), _) => number.as_str() != "1",
@@ -141,7 +141,7 @@ fn accepted_earlier_parts(log: &Log, sighting: &Sighting) -> bool {
 pub(super) fn collector_fails(log: &Log) -> bool {
     let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp | Says::HungUp);
     let mut collector_sightings = log.sightings.iter().filter(|sighting| sighting.is_from_collector);
-    collector_sightings.any(|sighting| is_error(sighting.signature.says) && sighting.last > log.binlog_at)
+    collector_sightings.any(|sighting| is_error(sighting.signature.says) && sighting.last > log.last_binlog_line)
 }
 
 /// The state of an error at the end of its log.
@@ -160,14 +160,15 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
     let has_succeeded = later.contains(&Some(true));
     let is_storage_error = cause.side() == Side::Storage;
     if sighting.is_from_collector {
-        let uploads_resumed = log.binlog_at > sighting.last && is_storage_error;
+        let uploads_resumed = log.last_binlog_line > sighting.last && is_storage_error;
         // A successful backup shows only that the storage is reachable, not that the collector works.
         let is_resolved = uploads_resumed || (cause.is_connection_failure() && has_succeeded);
         return if is_resolved { Resolution::Resolved } else { Resolution::Ongoing };
     }
     let gave_up = sightings_of(Says::GaveUp).map(|other| other.last).max();
-    let uploads_resumed =
-        is_storage_error && log.progress_at > sighting.last && gave_up.is_none_or(|position| position < sighting.last);
+    let uploads_resumed = is_storage_error
+        && log.last_chunk_line > sighting.last
+        && gave_up.is_none_or(|position| position < sighting.last);
     let is_same_pod = log.uploader == sighting.writer;
     let is_order_unknown = later.contains(&None) || (uploads_resumed && !is_same_pod);
     if has_succeeded || (uploads_resumed && is_same_pod) {
@@ -185,7 +186,7 @@ pub(super) fn resolution(log: &Log, sighting: &Sighting, cause: Cause) -> Resolu
 /// order means nothing, and a short time gap is not enough: pods that run in parallel can have different outcomes.
 fn is_later(sighting: &Sighting, other: &Sighting) -> Option<bool> {
     let is_same_pod = sighting.writer == other.writer;
-    if let (Some(time), Some(other_time)) = (sighting.at, other.at)
+    if let (Some(time), Some(other_time)) = (sighting.last_time, other.last_time)
         && time.is_zoned == other_time.is_zoned
         && time.at != other_time.at
     {

@@ -4,11 +4,11 @@
 use jiff::Timestamp;
 
 use super::cause::Confidence;
-use super::evidence::{About, Form, Log, Role};
+use super::evidence::{Log, LogContext, LogOrigin, PodRole};
 use super::history::{LocationHistory, all_locations, is_collector_failing, is_failing, is_stuck, lacks_collector};
-use super::observed::{Observed, Unseen};
+use super::observed::{FailedRead, Observed};
 use super::scanner::Scanner;
-use crate::model::observed::{BackupObject, BackupState, ContainerState, EventLine, PodState};
+use crate::model::observed::{BackupObject, BackupState, ContainerState, ObservedEvent, PodState};
 
 /// One line of an object's log.
 enum StatusLine {
@@ -50,28 +50,34 @@ impl Observed {
         logs.extend(self.missed_run_logs());
 
         logs.retain(|log| log.lines > 0);
-        logs.sort_by_key(|log| log.about.at);
+        logs.sort_by_key(|log| log.context.time);
         logs
     }
 
     /// Returns the log context for an object that belongs to the Backup named `backup`.
-    pub(super) fn backup_context(&self, backup: &str, time: Option<Timestamp>) -> About {
+    pub(super) fn backup_context(&self, backup: &str, time: Option<Timestamp>) -> LogContext {
         let storage = self.backup(backup).map(|backup| backup.storage.clone());
-        About { form: Form::State, backup: Some(backup.to_owned()), storage, at: time, ..About::default() }
+        LogContext {
+            source: LogOrigin::ObjectStatus,
+            backup: Some(backup.to_owned()),
+            storage,
+            time,
+            ..LogContext::default()
+        }
     }
 
     /// Returns the log context for a pod of the binlog collector.
     ///
     /// A stuck pod is dated now, so that its errors stay current: a later successful backup may have used another bucket.
-    pub(super) fn collector_context(&self, pod: &PodState) -> About {
-        let ended = pod.containers.iter().filter_map(|container| container.ended_at).max();
-        self.binlog_context(if is_stuck(pod, self.at) { Some(self.at) } else { ended.or(pod.meta.created) })
+    pub(super) fn collector_context(&self, pod: &PodState) -> LogContext {
+        let ended = pod.containers.iter().filter_map(|container| container.terminated_at).max();
+        self.binlog_context(if is_stuck(pod, self.read_at) { Some(self.read_at) } else { ended.or(pod.meta.created) })
     }
 
     /// Returns a log context for the storage that receives the binlogs.
-    fn binlog_context(&self, time: Option<Timestamp>) -> About {
-        let storage = self.block.as_ref().and_then(|spec| spec.pitr_on()).map(str::to_owned);
-        About { form: Form::State, storage, at: time, is_from_collector: true, ..About::default() }
+    fn binlog_context(&self, time: Option<Timestamp>) -> LogContext {
+        let storage = self.backup_spec.as_ref().and_then(|spec| spec.active_pitr_storage()).map(str::to_owned);
+        LogContext { source: LogOrigin::ObjectStatus, storage, time, is_from_collector: true, ..LogContext::default() }
     }
 
     /// Reports the error message and state of a Backup.
@@ -93,11 +99,11 @@ impl Observed {
     }
 
     /// Reports why a pod is stuck or has restarted. The log of a healthy pod is empty.
-    fn pod_log(&self, pod: &PodState, context: About) -> Log {
+    fn pod_log(&self, pod: &PodState, context: LogContext) -> Log {
         let mut lines = Vec::new();
-        if is_stuck(pod, self.at) || pod.containers.iter().any(|container| container.restarts > 0) {
-            if !pod.unscheduled.is_empty() {
-                let text = format!("FailedScheduling: {}", pod.unscheduled);
+        if is_stuck(pod, self.read_at) || pod.containers.iter().any(|container| container.restarts > 0) {
+            if !pod.scheduling_error.is_empty() {
+                let text = format!("FailedScheduling: {}", pod.scheduling_error);
                 lines.push(StatusLine::Known("unschedulable", text));
             }
             lines.extend(pod.containers.iter().flat_map(container_problems).map(StatusLine::Message));
@@ -106,7 +112,7 @@ impl Observed {
     }
 
     /// Reports a warning event, if it concerns an object of a backup or of the binlog collector.
-    fn event_log(&self, event: &EventLine) -> Option<Log> {
+    fn event_log(&self, event: &ObservedEvent) -> Option<Log> {
         let backup = match event.kind.as_str() {
             "Pod" => self.pods.iter().find(|pod| pod.meta.name == event.name).map(|pod| pod.backup.clone()),
             "Job" => self.jobs.iter().find(|job| job.meta.name == event.name).map(|job| job.backup.clone()),
@@ -118,8 +124,8 @@ impl Observed {
         let is_collector = self.collectors.iter().any(|pod| pod.meta.name == event.name)
             || ["Deployment", "ReplicaSet"].contains(&event.kind.as_str()) && event.name.starts_with(&collector);
         let context = match backup {
-            Some(backup) => self.backup_context(&backup, event.last),
-            None if is_collector => self.binlog_context(event.last),
+            Some(backup) => self.backup_context(&backup, event.last_seen),
+            None if is_collector => self.binlog_context(event.last_seen),
             None => return None,
         };
         let times = if event.count > 1 { format!(" ({} times)", event.count) } else { String::new() };
@@ -139,7 +145,7 @@ impl Observed {
     fn unbound_claim_logs(&self) -> impl Iterator<Item = Log> {
         self.claims.iter().filter(|claim| claim.phase != "Bound").filter_map(|claim| {
             let backup = self.backup_of_claim(&claim.meta.name)?;
-            self.pods_of(&backup).find(|pod| pod.phase == "Pending" && is_stuck(pod, self.at))?;
+            self.pods_of(&backup).find(|pod| pod.phase == "Pending" && is_stuck(pod, self.read_at))?;
             let class = if claim.storage_class.is_empty() { "default" } else { &claim.storage_class };
             let line =
                 format!("persistentvolumeclaim \"{}\" is {}, StorageClass {class}", claim.meta.name, claim.phase);
@@ -164,8 +170,12 @@ impl Observed {
         } else {
             StatusLine::Known("backup-fails", format!("does not succeed, status.state: {}", cluster.state))
         });
-        let context =
-            About { form: Form::State, at: Some(self.at), at_most: Some(Confidence::Likely), ..About::default() };
+        let context = LogContext {
+            source: LogOrigin::ObjectStatus,
+            time: Some(self.read_at),
+            max_confidence: Some(Confidence::Likely),
+            ..LogContext::default()
+        };
         let name = format!("PerconaXtraDBCluster {}", self.name);
         Some(build_log(name, context, lines))
     }
@@ -177,11 +187,14 @@ impl Observed {
     fn is_database_only_explanation(&self) -> bool {
         let mentions_collector = |message: &String| message.contains("binlog collector") || message.contains("-pitr");
         let is_collector_blamed = self.cluster.iter().flat_map(|cluster| &cluster.messages).any(mentions_collector);
-        let may_hide_cause = |failed_read: &Unseen| failed_read.what != Role::Operator.pods();
+        let may_hide_cause = |failed_read: &FailedRead| failed_read.what != PodRole::Operator.pods_label();
         let has_failing_backup =
             all_locations(self).iter().any(|location| !LocationHistory::new(self, location).failing.is_empty());
         let is_collector_down = is_collector_failing(self) || lacks_collector(self);
-        !is_collector_blamed && !has_failing_backup && !is_collector_down && !self.unseen.iter().any(may_hide_cause)
+        !is_collector_blamed
+            && !has_failing_backup
+            && !is_collector_down
+            && !self.failed_reads.iter().any(may_hide_cause)
     }
 
     /// Reports scheduled runs for which the operator created no Backup.
@@ -192,7 +205,12 @@ impl Observed {
             let more = if more > 0 { format!(", and for {more} more") } else { String::new() };
             let line = format!("no Backup object for the run due {}{more}", runs.first_without?);
             let storage = Some(schedule.storage.clone());
-            let context = About { form: Form::State, storage, at: runs.last_without, ..About::default() };
+            let context = LogContext {
+                source: LogOrigin::ObjectStatus,
+                storage,
+                time: runs.last_without,
+                ..LogContext::default()
+            };
             Some(build_log(format!("schedule {}", schedule.name), context, vec![StatusLine::Known("no-run", line)]))
         })
     }
@@ -205,7 +223,7 @@ fn container_problems(container: &ContainerState) -> Vec<String> {
         let separator = if message.is_empty() { "" } else { ": " };
         problems.push(format!("container {} waits: {reason}{separator}{message}", container.name));
     }
-    if let Some((code, reason)) = &container.ended
+    if let Some((code, reason)) = &container.terminated
         && *code != 0
     {
         problems.push(format!("container {} ended with {code}: {reason}", container.name));
@@ -213,10 +231,10 @@ fn container_problems(container: &ContainerState) -> Vec<String> {
     problems
 }
 
-fn build_log(name: String, context: About, lines: Vec<StatusLine>) -> Log {
+fn build_log(name: String, context: LogContext, lines: Vec<StatusLine>) -> Log {
     let single_line = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
 
-    let mut scanner = Scanner::about(name, context);
+    let mut scanner = Scanner::with_context(name, context);
     for line in lines {
         match line {
             StatusLine::Known(signature, text) => scanner.feed_known_line(&[signature], &single_line(&text)),

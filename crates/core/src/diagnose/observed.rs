@@ -9,23 +9,21 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::clock::{self, ClockFacts, Live, RiskClock, ScheduleClock};
+use super::clock::{self, ClockFacts, LiveBackupState, RiskClock, ScheduleClock};
 use super::redact_object::redact_object;
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::binlog::BinlogExpiry;
-use crate::model::live::Trouble;
-use crate::model::observed::{BackupObject, ClaimState, ClusterState, EventLine, JobState, LeaseState, PodState};
-use crate::redact::masked_lines;
+use crate::model::live::RequestError;
+use crate::model::observed::{BackupObject, ClaimState, ClusterState, JobState, LeaseState, ObservedEvent, PodState};
+use crate::redact::redact_lines;
 
 /// The label for Backup objects in the list of failed reads.
-// RENAME: BACKUPS_LABEL
-pub const BACKUPS: &str = "Backups";
+pub const BACKUPS_LABEL: &str = "Backups";
 
 /// The objects of one database cluster, as the API server returned them.
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: ClusterSnapshot
-pub struct Snapshot {
+pub struct ClusterSnapshot {
     /// When the objects were read. The diagnosis uses this as the current time.
     pub at: Timestamp,
     /// The API server, for display.
@@ -56,26 +54,24 @@ pub struct Snapshot {
     /// The Lease that keeps backups from running in parallel.
     pub lease: Option<Value>,
     /// The reads that failed.
-    pub unseen: Vec<Unseen>,
+    pub unseen: Vec<FailedRead>,
 }
 
 /// A Kubernetes read that failed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: FailedRead
-pub struct Unseen {
+pub struct FailedRead {
     /// A label for the objects that were requested.
     pub what: String,
     /// Why the read failed.
-    pub trouble: Trouble,
+    pub trouble: RequestError,
 }
 
 /// The parsed form of a [`ClusterSnapshot`].
 #[derive(Debug, Clone, PartialEq)]
 pub struct Observed {
     /// When the objects were read.
-    // RENAME: read_at
-    pub at: Timestamp,
+    pub read_at: Timestamp,
     /// The namespace of the cluster.
     pub namespace: String,
     /// The name of the cluster.
@@ -83,8 +79,7 @@ pub struct Observed {
     /// The `PerconaXtraDBCluster`, if it could be read.
     pub cluster: Option<ClusterState>,
     /// The cluster's `spec.backup`, if it could be read.
-    // RENAME: backup_spec
-    pub block: Option<Backup>,
+    pub backup_spec: Option<BackupSpec>,
     /// The cluster's Backups, oldest first.
     pub backups: Vec<BackupObject>,
     /// The backup Jobs.
@@ -98,7 +93,7 @@ pub struct Observed {
     /// The pods of an in-cluster storage server that fail to start.
     pub servers: Vec<PodState>,
     /// Warning events, oldest first.
-    pub events: Vec<EventLine>,
+    pub events: Vec<ObservedEvent>,
     /// Persistent volume claims.
     pub claims: Vec<ClaimState>,
     /// The Lease that keeps backups from running in parallel.
@@ -106,11 +101,10 @@ pub struct Observed {
     /// The schedules with a due run for which no Backup was created.
     pub missed_runs: Vec<ScheduleClock>,
     /// The reads that failed.
-    // RENAME: failed_reads
-    pub unseen: Vec<Unseen>,
+    pub failed_reads: Vec<FailedRead>,
 }
 
-impl Snapshot {
+impl ClusterSnapshot {
     /// Removes the fields that a diagnosis does not need, and masks secrets in the rest.
     pub fn mask(&mut self) {
         self.cluster.iter_mut().chain(&mut self.lease).for_each(redact_object);
@@ -126,66 +120,70 @@ impl Snapshot {
         ];
         lists.into_iter().flatten().for_each(redact_object);
         for unseen in &mut self.unseen {
-            unseen.trouble.fact = masked_lines(&unseen.trouble.fact);
+            unseen.trouble.message = redact_lines(&unseen.trouble.message);
         }
     }
 }
 
 impl Observed {
     /// Parses a snapshot, skipping the Backups of other clusters.
-    // RENAME: from_snapshot
-    pub fn read(snapshot: &Snapshot) -> Self {
-        let cluster = snapshot.cluster.as_ref().map(ClusterState::read);
+    pub fn from_snapshot(snapshot: &ClusterSnapshot) -> Self {
+        let cluster = snapshot.cluster.as_ref().map(ClusterState::from_value);
         let version = cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
-        let mut backups = BackupObject::read_all(&snapshot.backups, version);
+        let mut backups = BackupObject::from_namespace_list(&snapshot.backups, version);
         backups.retain(|backup| backup.cluster == snapshot.name);
         backups.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
 
-        let mut events: Vec<EventLine> = snapshot.events.iter().map(EventLine::read).collect();
-        events.sort_by(|a, b| (a.last, &a.kind, &a.name, &a.message).cmp(&(b.last, &b.kind, &b.name, &b.message)));
+        let mut events: Vec<ObservedEvent> = snapshot.events.iter().map(ObservedEvent::from_value).collect();
+        events.sort_by(|a, b| {
+            (a.last_seen, &a.kind, &a.name, &a.message).cmp(&(b.last_seen, &b.kind, &b.name, &b.message))
+        });
         let mut observed = Self {
-            at: snapshot.at,
+            read_at: snapshot.at,
             namespace: snapshot.namespace.clone(),
             name: snapshot.name.clone(),
-            block: cluster.as_ref().and_then(|cluster| cluster.backup().ok()),
+            backup_spec: cluster.as_ref().and_then(|cluster| cluster.backup().ok()),
             cluster,
             backups,
-            jobs: snapshot.jobs.iter().map(JobState::read).collect(),
+            jobs: snapshot.jobs.iter().map(JobState::from_value).collect(),
             pods: parse_pods(&snapshot.pods),
             collectors: parse_pods(&snapshot.collectors),
             operators: parse_pods(&snapshot.operators),
             servers: parse_pods(&snapshot.servers),
             events,
-            claims: snapshot.claims.iter().map(ClaimState::read).collect(),
-            lease: snapshot.lease.as_ref().map(LeaseState::read),
+            claims: snapshot.claims.iter().map(ClaimState::from_value).collect(),
+            lease: snapshot.lease.as_ref().map(LeaseState::from_value),
             missed_runs: Vec::new(),
-            unseen: snapshot.unseen.clone(),
+            failed_reads: snapshot.unseen.clone(),
         };
         observed.missed_runs = observed.schedules_with_missed_runs();
         observed
     }
 
     /// Computes the risk clock, given the names of the `failed` storages. Returns `None` if the cluster was unreadable.
-    // RENAME: risk_clock
-    pub fn clock(&self, failed: &[String]) -> Option<RiskClock> {
+    pub fn risk_clock(&self, failed: &[String]) -> Option<RiskClock> {
         let cluster = self.cluster.as_ref()?;
-        let backup = self.block.as_ref()?;
-        let backups_unreadable = self.cannot_see(BACKUPS);
-        let live =
-            Live { cluster: &self.name, backups: &self.backups, begun: BTreeMap::new(), is_paused: cluster.is_paused };
-        let binlogs = BinlogExpiry::read(&cluster.value);
-        let facts = ClockFacts { is_paused: cluster.is_paused, ..ClockFacts::of_git(self.at, backup, binlogs) };
-        Some(clock::read(&ClockFacts {
-            failed,
+        let backup = self.backup_spec.as_ref()?;
+        let backups_unreadable = self.failed_to_read(BACKUPS_LABEL);
+        let live = LiveBackupState {
+            cluster: &self.name,
+            backups: &self.backups,
+            schedule_starts: BTreeMap::new(),
+            is_paused: cluster.is_paused,
+        };
+        let binlogs = BinlogExpiry::from_cluster(&cluster.value);
+        let facts = ClockFacts { is_paused: cluster.is_paused, ..ClockFacts::from_git(self.read_at, backup, binlogs) };
+        Some(clock::compute(&ClockFacts {
+            failed_storages: failed,
             live: (!backups_unreadable).then_some(live),
-            is_unread: backups_unreadable,
+            read_failed: backups_unreadable,
             ..facts
         }))
     }
 
     /// Returns the schedules with a due run for which no Backup was created (docs/operator.md 12.14).
     fn schedules_with_missed_runs(&self) -> Vec<ScheduleClock> {
-        let schedules = self.clock(&[]).into_iter().flat_map(|clock| clock.schedules);
+        let schedules = self.risk_clock(&[]).into_iter().flat_map(|clock| clock.schedules);
         let has_missed =
             |schedule: &ScheduleClock| schedule.missed.as_ref().is_some_and(|runs| runs.without_backup > 0);
         schedules.filter(has_missed).collect()
@@ -198,14 +196,13 @@ impl Observed {
 
     /// Returns a storage of the cluster.
     pub fn storage(&self, name: &str) -> Option<&Storage> {
-        self.block.as_ref()?.storages.get(name)
+        self.backup_spec.as_ref()?.storages.get(name)
     }
 
     /// Returns the location of a storage: its endpoint, which several storages can share.
     ///
     /// Falls back to the endpoint recorded in the storage's newest Backup, and then to the placeholder `storage NAME`.
-    // RENAME: storage_location
-    pub fn place(&self, storage: &str) -> String {
+    pub fn storage_location(&self, storage: &str) -> String {
         let recorded =
             || self.backups.iter().rev().filter(|backup| backup.storage == storage).find_map(BackupObject::endpoint);
         let configured = self.storage(storage).map(Storage::endpoint);
@@ -214,7 +211,7 @@ impl Observed {
 
     /// Returns the Backups at `location`, oldest first.
     pub(super) fn backups_at(&self, location: &str) -> impl DoubleEndedIterator<Item = &BackupObject> {
-        self.backups.iter().filter(move |backup| self.place(&backup.storage) == location)
+        self.backups.iter().filter(move |backup| self.storage_location(&backup.storage) == location)
     }
 
     /// Returns the pods of a Backup, the oldest first.
@@ -223,21 +220,19 @@ impl Observed {
     }
 
     /// Returns whether reading the objects with this label failed.
-    // RENAME: failed_to_read
-    pub fn cannot_see(&self, label: &str) -> bool {
-        self.unseen.iter().any(|unseen| unseen.what == label)
+    pub fn failed_to_read(&self, label: &str) -> bool {
+        self.failed_reads.iter().any(|unseen| unseen.what == label)
     }
 
     /// Returns the cluster's `namespace/name`.
-    // RENAME: qualified_name
-    pub fn short(&self) -> String {
+    pub fn qualified_name(&self) -> String {
         format!("{}/{}", self.namespace, self.name)
     }
 }
 
 /// Parses pods and sorts them oldest first.
 fn parse_pods(objects: &[Value]) -> Vec<PodState> {
-    let mut parse_pods: Vec<PodState> = objects.iter().map(PodState::read).collect();
+    let mut parse_pods: Vec<PodState> = objects.iter().map(PodState::from_value).collect();
     parse_pods.sort_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name)));
     parse_pods
 }

@@ -4,11 +4,11 @@
 use jiff::SignedDuration;
 
 use super::cause::Cause;
-use super::evidence::Role;
+use super::evidence::PodRole;
 use super::history::{
     LocationHistory, find_overrun, is_collector_failing, is_failed_or_stuck, is_failing, lacks_collector,
 };
-use super::observed::{BACKUPS, Observed};
+use super::observed::{BACKUPS_LABEL, Observed};
 use super::suspect::Suspect;
 use crate::model::finding::Finding;
 use crate::model::observed::{BackupObject, BackupState, ContainerState, JobState, LeaseState};
@@ -47,21 +47,23 @@ fn check_lease(
 ) -> Option<Finding> {
     let holder = observed.backups.iter().find(|backup| lease.is_held_by(backup));
     let Some(backup) = holder else {
-        let is_held = !lease.holder.is_empty() && !observed.cannot_see(BACKUPS);
+        let is_held = !lease.holder.is_empty() && !observed.failed_to_read(BACKUPS_LABEL);
         let message = format!(
             "no backup starts: the backup lock `{}` is held by `{}`, a Backup that no longer exists",
             lease.meta.name, lease.holder
         );
-        return is_held.then(|| Finding::warn("lease-leaked", message).optional_hint(lease.freed(&observed.namespace)));
+        return is_held
+            .then(|| Finding::warn("lease-leaked", message).optional_hint(lease.release_command(&observed.namespace)));
     };
-    if backup.state.is_over() {
+    if backup.state.is_finished() {
         return None;
     }
     let message = format!(
         "Backup `{}` on `{}` is {} and holds the backup lock: no other backup starts before it ends (`allowParallel: false`)",
         backup.meta.name, backup.storage, backup.state
     );
-    let uses_failing_location = leading.cause != Cause::Healthy && observed.place(&backup.storage) == history.location;
+    let uses_failing_location =
+        leading.cause != Cause::Healthy && observed.storage_location(&backup.storage) == history.location;
     if !uses_failing_location && !is_failing(observed, backup) {
         // The Backup is making progress, so do not suggest stopping it.
         return Some(Finding::note("lease-held", message));
@@ -72,7 +74,7 @@ fn check_lease(
         // Only suggest stopping a Job that is active and stuck. A running pod may still finish. If the Job has ended,
         // the Backup stays `Running` until the cluster is ready, so the cluster has to be fixed first.
         Some(job) if job.failure.is_none() && !job.is_complete && is_failed_or_stuck(observed, backup) => {
-            JobState::ended(&job.meta.name, &observed.namespace)
+            JobState::stop_command(&job.meta.name, &observed.namespace)
         }
         _ => None,
     };
@@ -102,7 +104,7 @@ fn check_server_image(observed: &Observed) -> Option<Finding> {
 
 /// Reports a failing or missing binlog collector, which stops all backups (docs/operator.md 9).
 fn check_collector(observed: &Observed) -> Option<Finding> {
-    let is_pitr_enabled = observed.block.as_ref().is_none_or(|spec| spec.pitr_on().is_some());
+    let is_pitr_enabled = observed.backup_spec.as_ref().is_none_or(|spec| spec.active_pitr_storage().is_some());
     let restarts: u32 =
         observed.collectors.iter().flat_map(|pod| &pod.containers).map(|container| container.restarts).sum();
     let message = format!(
@@ -143,7 +145,7 @@ fn format_duration(duration: SignedDuration) -> String {
 
 /// Reports a cluster without a backup schedule.
 fn check_has_schedule(observed: &Observed) -> Option<Finding> {
-    let has_no_schedule = observed.block.as_ref().is_some_and(|spec| spec.schedules.is_empty());
+    let has_no_schedule = observed.backup_spec.as_ref().is_some_and(|spec| spec.schedules.is_empty());
     let message = "the cluster has no schedule: no backup will run by itself";
     has_no_schedule.then(|| Finding::warn("no-schedule", message).hint("spec.backup.schedule"))
 }
@@ -172,7 +174,7 @@ fn check_stale_messages(observed: &Observed) -> Option<Finding> {
 
 /// Notes that hanging uploads may be why no database node is free to serve a backup (docs/operator.md 12.29).
 fn check_donors(leading: &Suspect) -> Option<Finding> {
-    let has_no_donor = leading.cites.iter().any(|citation| citation.signature == NO_DONOR_SIGNATURE);
+    let has_no_donor = leading.citations.iter().any(|citation| citation.signature == NO_DONOR_SIGNATURE);
     let message =
         "`Cannot find node for backup` may be a consequence: uploads that hang on a dead storage block the donor nodes";
     has_no_donor.then(|| Finding::note("donors-held", message).hint(probe_command()))
@@ -180,7 +182,7 @@ fn check_donors(leading: &Suspect) -> Option<Finding> {
 
 /// Notes that the pods of a failed Backup have been deleted, along with their logs.
 fn check_deleted_pods(observed: &Observed, backup: &BackupObject) -> Option<Finding> {
-    let pods_unreadable = observed.cannot_see(Role::Backup.pods());
+    let pods_unreadable = observed.failed_to_read(PodRole::Backup.pods_label());
     let has_pods = observed.pods_of(&backup.meta.name).next().is_some();
     let failed_without_message = backup.state == BackupState::Failed && backup.error.is_empty();
     if !failed_without_message || has_pods || pods_unreadable {

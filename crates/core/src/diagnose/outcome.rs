@@ -2,11 +2,11 @@
 //! caveats such as an empty log.
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{Form, Log};
+use super::evidence::{Log, LogOrigin};
 use super::meaning::collector_fails;
 use super::probe::{includes_write, is_probe, is_unused_storage_probe};
 use super::signature::Says;
-use super::suspect::{Cite, MAX_CITATIONS, Suspect};
+use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 
 /// The kinds of line that report a failure without giving its cause.
 const FAILURES: [Says; 3] = [Says::Failed, Says::GaveUp, Says::HungUp];
@@ -46,25 +46,25 @@ pub(super) fn healthy_or_unknown(logs: &[&Log], resolved: &[Suspect], has_undate
         operations: Vec::new(),
         endpoint: None,
         count: citations.len() as u64,
-        cites: citations,
+        citations,
         is_from_outside,
     }
 }
 
 /// Cites a few lines of the `wanted` kinds.
-fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Cite> {
+fn cite_lines(logs: &[&Log], wanted: &[Says]) -> Vec<Citation> {
     let mut citations = Vec::new();
     for log in logs {
         for sighting in &log.sightings {
             if wanted.contains(&sighting.signature.says)
                 && let Some(line) = sighting.lines.last()
             {
-                citations.push(Cite::new(log, sighting, line));
+                citations.push(Citation::new(log, sighting, line));
             }
         }
     }
     // Logs from a cluster are sorted oldest first, but the newest matter most.
-    if logs.iter().any(|log| log.about.form != Form::Given) {
+    if logs.iter().any(|log| log.context.source != LogOrigin::Supplied) {
         citations.reverse();
     }
     citations.truncate(MAX_CITATIONS);
@@ -90,10 +90,10 @@ pub(super) fn ends_in_success(log: &Log) -> bool {
 /// Returns notes about logs that are empty, are truncated, or show a success although others show a failure.
 pub(super) fn log_caveats(logs: &[&Log], suspects: &[Suspect]) -> Vec<String> {
     let mut notes = Vec::new();
-    let supplied = || logs.iter().filter(|log| log.about.form == Form::Given);
+    let supplied = || logs.iter().filter(|log| log.context.source == LogOrigin::Supplied);
     let succeeded = |log: &&&Log| log.says(Says::Succeeded);
     let is_cited =
-        |log: &Log| suspects.iter().flat_map(|suspect| &suspect.cites).any(|citation| citation.source == log.name);
+        |log: &Log| suspects.iter().flat_map(|suspect| &suspect.citations).any(|citation| citation.source == log.name);
     let successful = supplied().filter(|log| !is_probe(&log.name)).filter(succeeded);
     if let Some(log) = successful.into_iter().find(|log| !suspects.is_empty() && !is_cited(log)) {
         notes.push(format!(

@@ -3,29 +3,28 @@
 //! Each probe becomes a [`Log`], which is recognized by its name. A probe of one storage is never evidence about another.
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{Form, Log};
+use super::evidence::{Log, LogOrigin};
 use super::line_text::{endpoint, truncate_for_display};
 use super::scanner::Scanner;
 use super::signature::{Proof, Says};
 use crate::model::probe::{ProbeFinding, ProbeLog};
-use crate::redact::line::masked_line;
+use crate::redact::line::redact_line;
 
 /// The name of a probe's log. It stresses that the requests came from this machine and not from the pods.
-// RENAME: PROBE_LOG_NAME
-pub const PROBE: &str = "probe from here";
+pub const PROBE_LOG_NAME: &str = "probe from here";
 
 /// Returns the ids of the signatures that represent a probe's finding.
 fn signature_ids(finding: ProbeFinding) -> &'static [&'static str] {
     match finding {
         ProbeFinding::Context | ProbeFinding::Summary => &[],
         ProbeFinding::Note => &["probe-note"],
-        ProbeFinding::Answers => &["probe-answers"],
+        ProbeFinding::Responds => &["probe-answers"],
         ProbeFinding::ReadsWork => &["probe-fine", "probe-rights"],
         ProbeFinding::WritesWork => &["probe-fine", "probe-rights", "probe-wrote"],
         ProbeFinding::ServerErrors => &["probe-errors"],
         ProbeFinding::Unanswered => &["probe-unanswered"],
         ProbeFinding::NotS3 => &["probe-no-s3"],
-        ProbeFinding::BorrowedKeys => &["probe-borrowed"],
+        ProbeFinding::EnvironmentKeys => &["probe-borrowed"],
         ProbeFinding::UnusedStorage => &["probe-apart"],
         ProbeFinding::WrongSetting => &["setting"],
         ProbeFinding::ClockDiffers => &["probe-clock"],
@@ -33,14 +32,12 @@ fn signature_ids(finding: ProbeFinding) -> &'static [&'static str] {
 }
 
 /// Returns the log name for a probe of `storage`.
-// RENAME: probe_log_name
-pub fn probe_of(storage: &str) -> String {
-    format!("{PROBE} of `{storage}`")
+pub fn probe_log_name(storage: &str) -> String {
+    format!("{PROBE_LOG_NAME} of `{storage}`")
 }
 
 /// Converts the output of a probe into a log.
-// RENAME: scan_probe
-pub fn probed_log(name: &str, probe: &ProbeLog) -> Log {
+pub fn scan_probe(name: &str, probe: &ProbeLog) -> Log {
     let mut scanner = Scanner::new(name);
     let mut summary = String::new();
     for (line, finding) in probe.lines() {
@@ -49,7 +46,7 @@ pub fn probed_log(name: &str, probe: &ProbeLog) -> Log {
             None => scanner.feed(format!("{line}\n").as_bytes()),
         }
         if finding == Some(ProbeFinding::Summary) {
-            summary = truncate_for_display(&masked_line(line.trim_start_matches(ProbeFinding::Summary.start())));
+            summary = truncate_for_display(&redact_line(line.trim_start_matches(ProbeFinding::Summary.line_prefix())));
         }
     }
     Log { summary, ..scanner.finish() }
@@ -57,12 +54,12 @@ pub fn probed_log(name: &str, probe: &ProbeLog) -> Log {
 
 /// Returns whether `name` is the name of a probe's log.
 pub fn is_probe(name: &str) -> bool {
-    name == PROBE || probed_storage(name).is_some()
+    name == PROBE_LOG_NAME || probed_storage(name).is_some()
 }
 
 /// Extracts the storage from a name created by [`probe_log_name`].
 pub(super) fn probed_storage(name: &str) -> Option<&str> {
-    name.strip_prefix(PROBE)?.strip_prefix(" of `")?.strip_suffix('`')
+    name.strip_prefix(PROBE_LOG_NAME)?.strip_prefix(" of `")?.strip_suffix('`')
 }
 
 /// Returns whether `log` is a probe of a storage other than the `failed` one.
@@ -106,14 +103,13 @@ pub(super) fn is_failed_storage_ambiguous(logs: &[Log], failed: Option<&str>) ->
 
 fn is_user_log_with_errors(log: &Log) -> bool {
     let is_error = |says: Says| matches!(says, Says::Cause(..) | Says::Failed | Says::GaveUp);
-    let is_user_supplied = log.about.form == Form::Given && !is_probe(&log.name);
+    let is_user_supplied = log.context.source == LogOrigin::Supplied && !is_probe(&log.name);
     is_user_supplied && log.sightings.iter().any(|sighting| is_error(sighting.signature.says))
 }
 
 /// Returns the matching lines of the user-supplied logs that show errors, each with the endpoint that it mentions.
 /// Returns `None` if there is no such log.
-// RENAME: error_lines
-pub fn lines_of_trouble(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
+pub fn error_lines(logs: &[Log]) -> Option<Vec<(&str, Option<String>)>> {
     let logs: Vec<&Log> = logs.iter().filter(|log| is_user_log_with_errors(log)).collect();
     let lines = logs.iter().flat_map(|log| &log.sightings).flat_map(|sighting| &sighting.lines);
     (!logs.is_empty()).then(|| lines.map(|line| (line.text.as_str(), endpoint(&line.text))).collect())
@@ -130,7 +126,7 @@ pub(super) fn probe_notes(logs: &[Log]) -> Vec<String> {
     for log in logs.iter().filter(|log| is_probe(&log.name)) {
         let sightings = log.sightings.iter().filter(|sighting| sighting.signature.says == Says::Noted);
         for line in sightings.flat_map(|sighting| &sighting.lines) {
-            let text = line.text.trim_start_matches(ProbeFinding::Note.start());
+            let text = line.text.trim_start_matches(ProbeFinding::Note.line_prefix());
             notes.push(match probed_storage(&log.name) {
                 Some(storage) => format!("`{storage}`: {text}"),
                 None => text.to_owned(),

@@ -16,8 +16,7 @@ use super::suspect::Suspect;
 /// The result of probing one location.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "PlaceSeen")]
-// RENAME: ProbeSummary
-pub struct PlaceSeen {
+pub struct ProbeSummary {
     /// The storage name, if a named storage was probed.
     pub storage: Option<String>,
     /// The cause according to this probe alone.
@@ -59,8 +58,7 @@ pub enum Mismatch {
 
 impl Contradiction {
     /// Explains the disagreement in one sentence.
-    // RENAME: explanation
-    pub fn says(&self) -> String {
+    pub fn explanation(&self) -> String {
         let logs = self.logs.name();
         let probe = self.probe.name();
         match self.kind {
@@ -78,11 +76,11 @@ impl Contradiction {
 }
 
 /// Diagnoses each probe on its own.
-pub(super) fn summarize_probes(logs: &[Log]) -> Vec<PlaceSeen> {
+pub(super) fn summarize_probes(logs: &[Log]) -> Vec<ProbeSummary> {
     let probes = logs.iter().filter(|log| is_probe(&log.name));
     let summarize = |log: &Log| {
         let leading = judge_logs(&[DatedLog::current(log)], &StorageHosts::default()).leading;
-        PlaceSeen {
+        ProbeSummary {
             storage: probed_storage(&log.name).map(str::to_owned),
             cause: leading.cause,
             confidence: leading.confidence,
@@ -139,7 +137,7 @@ fn refutes(proof: Proof, logs: &Suspect) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{Evidence, PROBE, Scanner, diagnose, probe_of, probed_log};
+    use super::super::{Evidence, PROBE_LOG_NAME, Scanner, diagnose, probe_log_name, scan_probe};
     use super::*;
     use crate::model::probe::ProbeLog;
 
@@ -154,7 +152,7 @@ mod tests {
     fn diagnose_logs(storage: Option<&str>, logs: &[(&str, &str)]) -> super::super::Diagnosis {
         let read = |(name, text): &(&str, &str)| {
             if is_probe(name) {
-                return probed_log(name, &ProbeLog::saved(text));
+                return scan_probe(name, &ProbeLog::from_saved_text(text));
             }
             let mut scanner = Scanner::new(*name);
             scanner.feed(text.as_bytes());
@@ -166,13 +164,13 @@ mod tests {
 
     #[test]
     fn probe_of_another_storage_does_not_affect_the_cause() {
-        let name_a = probe_of("minio-a");
-        let name_b = probe_of("minio-b");
+        let name_a = probe_log_name("minio-a");
+        let name_b = probe_log_name("minio-b");
         let logs = [(name_a.as_str(), READS_SUCCEED), (name_b.as_str(), REFUSED)];
         let diagnosis = diagnose_logs(Some("minio-a"), &logs);
         assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Possible));
         let summary: Vec<_> = diagnosis
-            .places
+            .probes
             .iter()
             .map(|summary| (summary.storage.as_deref(), summary.cause, &*summary.summary))
             .collect();
@@ -187,7 +185,9 @@ mod tests {
     #[test]
     fn probe_contradicts_logs_only_for_operations_it_tried() {
         let mismatch = |pod: &str, probe: &str| {
-            diagnose_logs(None, &[("pod.log", pod), (PROBE, probe)]).contradiction.map(|found| (found.kind, found.logs))
+            diagnose_logs(None, &[("pod.log", pod), (PROBE_LOG_NAME, probe)])
+                .contradiction
+                .map(|found| (found.kind, found.logs))
         };
         let timeout = "Connect timeout on endpoint URL: \"http://minio:9000/b\"\n";
         assert_eq!(mismatch(timeout, READS_SUCCEED), Some((Mismatch::OnlyTheLogs, Cause::EndpointUnreachable)));

@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 
 /// The log of a failed backup on the first storage.
 const UNREACHABLE_LOG: &str = "Could not connect to the endpoint URL: \"https://minio.a.example:9000/b\"\n";
@@ -33,7 +33,7 @@ fn time(hour: u8, minute: u8) -> String {
 }
 
 /// Returns a snapshot with a Backup for each run and a pod for each failed run.
-fn snapshot(runs: &[Run]) -> Snapshot {
+fn snapshot(runs: &[Run]) -> ClusterSnapshot {
     let s3_storage =
         |host: &str| json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": format!("https://{host}:9000")}});
     let backup_spec =
@@ -59,29 +59,29 @@ fn snapshot(runs: &[Run]) -> Snapshot {
                 "containerStatuses": [{"name": "xtrabackup", "restartCount": 0, "state": {"terminated": ended}}]}})
     };
     let failed = runs.iter().enumerate().filter(|(_, run)| !run.succeeded);
-    Snapshot {
+    ClusterSnapshot {
         at: "2026-11-23T01:00:00Z".parse::<Timestamp>().unwrap(),
         namespace: "pxc".to_owned(),
         name: "c".to_owned(),
         cluster: Some(cluster),
         backups: runs.iter().enumerate().map(backup).collect(),
         pods: failed.map(pod).collect(),
-        ..Snapshot::default()
+        ..ClusterSnapshot::default()
     }
 }
 
 /// Diagnoses the first storage from the snapshot and the logs of its pods.
-fn diagnose_first_storage(snapshot: &Snapshot, runs: &[Run]) -> Diagnosis {
-    let observed = Observed::read(snapshot);
-    let log = |log_id: Spoken| {
+fn diagnose_first_storage(snapshot: &ClusterSnapshot, runs: &[Run]) -> Diagnosis {
+    let observed = Observed::from_snapshot(snapshot);
+    let log = |log_id: ContainerLogId| {
         let number: usize = log_id.pod[1..].parse().unwrap();
-        let mut scanner = Scanner::about(log_id.name(), observed.about(&log_id));
+        let mut scanner = Scanner::with_context(log_id.name(), observed.log_context(&log_id));
         let text = if runs[number].storage == "first" { UNREACHABLE_LOG } else { UNKNOWN_KEY_LOG };
         scanner.feed(text.as_bytes());
         scanner.finish()
     };
-    let logs = observed.logs_wanted().into_iter().map(log).collect();
-    diagnose(&Evidence { logs, storage: Some("first".to_owned()), observed: Some(observed), places: Vec::new() })
+    let logs = observed.logs_to_read().into_iter().map(log).collect();
+    diagnose(&Evidence { logs, storage: Some("first".to_owned()), observed: Some(observed), endpoints: Vec::new() })
 }
 
 /// Generates runs at distinct hours, oldest first.
@@ -93,19 +93,19 @@ fn runs() -> impl Strategy<Value = Vec<Run>> {
 }
 
 /// Replaces the forbidden objects of a snapshot with failed reads.
-fn hide_objects(mut snapshot: Snapshot, forbidden: Forbidden) -> Snapshot {
-    let error = || Trouble::new(Reason::Forbidden, "may not");
+fn hide_objects(mut snapshot: ClusterSnapshot, forbidden: Forbidden) -> ClusterSnapshot {
+    let error = || RequestError::new(ErrorReason::Forbidden, "may not");
     let mut hide = |is_hidden: bool, label: &str, list: &mut Vec<Value>| {
         if is_hidden {
             list.clear();
-            snapshot.unseen.push(Unseen { what: label.to_owned(), trouble: error() });
+            snapshot.unseen.push(FailedRead { what: label.to_owned(), trouble: error() });
         }
     };
-    hide(forbidden.backups, BACKUPS, &mut snapshot.backups);
-    hide(forbidden.pods, Role::Backup.pods(), &mut snapshot.pods);
+    hide(forbidden.backups, BACKUPS_LABEL, &mut snapshot.backups);
+    hide(forbidden.pods, PodRole::Backup.pods_label(), &mut snapshot.pods);
     if forbidden.cluster {
         snapshot.cluster = None;
-        snapshot.unseen.push(Unseen { what: "the cluster itself".to_owned(), trouble: error() });
+        snapshot.unseen.push(FailedRead { what: "the cluster itself".to_owned(), trouble: error() });
     }
     snapshot
 }
@@ -121,7 +121,7 @@ proptest! {
             None => Cause::CannotTell,
         };
         prop_assert_eq!(diagnosis.leading.cause, expected);
-        let context = diagnosis.site.unwrap();
+        let context = diagnosis.context.unwrap();
         prop_assert_eq!(context.since.is_some(), newest.is_some_and(|run| !run.succeeded));
 
         let second = runs.iter().rfind(|run| run.storage == "second");
@@ -143,8 +143,8 @@ proptest! {
 
         let cause = diagnosis.leading.cause;
         prop_assert!(cause == Cause::EndpointUnreachable || cause == Cause::CannotTell && forbidden.pods, "{:?}", cause);
-        let context = diagnosis.site.unwrap();
-        prop_assert_eq!(context.unseen.len(), flags.iter().filter(|flag| **flag).count());
+        let context = diagnosis.context.unwrap();
+        prop_assert_eq!(context.failed_reads.len(), flags.iter().filter(|flag| **flag).count());
         prop_assert!(forbidden.backups || context.since.is_some());
         prop_assert!(!forbidden.backups || context.last_good.is_none());
         prop_assert!(context.findings.iter().all(|finding| finding.id != "pods-gone"), "{:?}", context.findings);
@@ -181,7 +181,7 @@ proptest! {
         snapshot.backups[0]["status"]["error"] = texts[index].clone().into();
         snapshot.pods[0]["status"]["containerStatuses"][0]["state"] = json!({"waiting": {"reason": "X", "message": texts[index]}});
         snapshot.pods[0]["spec"] = json!({"containers": [{"env": [{"name": "K", "value": secret}]}]});
-        snapshot.unseen.push(Unseen { what: "x".to_owned(), trouble: Trouble::new(Reason::CannotTell, texts[index].clone()) });
+        snapshot.unseen.push(FailedRead { what: "x".to_owned(), trouble: RequestError::new(ErrorReason::CannotTell, texts[index].clone()) });
 
         snapshot.mask();
         let once = serde_json::to_string(&snapshot).unwrap();

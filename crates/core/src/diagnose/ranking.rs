@@ -7,13 +7,13 @@ use std::collections::BTreeMap;
 
 use super::cause::{Cause, Confidence, Side};
 use super::chronology::{SUPERSEDE_AFTER, time_zone_caveat};
-use super::evidence::{Form, Log, Sighting, differ_only_in_digits};
+use super::evidence::{Log, LogOrigin, Sighting, differ_only_in_digits};
 use super::line_subject::Relevance;
 use super::line_text::{endpoint, operation};
 use super::log_time::LogTime;
 use super::meaning::{Meaning, is_from_outside};
 use super::probe::is_probe;
-use super::suspect::{Cite, MAX_CITATIONS, Suspect};
+use super::suspect::{Citation, MAX_CITATIONS, Suspect};
 
 /// The maximum number of lines between the code and the message of one error.
 const MAX_ERROR_LINE_DISTANCE: u64 = 2;
@@ -179,7 +179,7 @@ fn host_priority(clues: &[Clue<'_>]) -> HostPriority {
 
 /// Returns the time of the last clue, or `None` if any clue has no timestamp.
 fn last_time(clues: &[Clue<'_>]) -> Option<LogTime> {
-    let stamps: Option<Vec<LogTime>> = clues.iter().map(|clue| clue.sighting.at).collect();
+    let stamps: Option<Vec<LogTime>> = clues.iter().map(|clue| clue.sighting.last_time).collect();
     stamps?.into_iter().max_by_key(|time| time.at)
 }
 
@@ -208,14 +208,16 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
     operations.sort();
     operations.dedup();
 
-    let mut citations: Vec<Cite> = Vec::new();
+    let mut citations: Vec<Citation> = Vec::new();
     for (clue, line) in lines() {
-        let citation = Cite::new(clue.log, clue.sighting, line);
+        let citation = Citation::new(clue.log, clue.sighting, line);
         // Retried pods repeat the same error, so cite it only once.
-        let is_same = |existing: &Cite| {
+        let is_same = |existing: &Citation| {
             let is_identical =
                 existing.source == citation.source && existing.line == citation.line && existing.text == citation.text;
-            is_identical || clue.log.about.form != Form::Given && differ_only_in_digits(&existing.text, &citation.text)
+            is_identical
+                || clue.log.context.source != LogOrigin::Supplied
+                    && differ_only_in_digits(&existing.text, &citation.text)
         };
         if citations.len() < MAX_CITATIONS && !citations.iter().any(is_same) {
             citations.push(citation);
@@ -226,7 +228,7 @@ fn build_suspect(cause: Cause, confidence: Confidence, clues: &[Clue<'_>]) -> Su
         confidence,
         operations,
         endpoint: lines().find_map(|(_, line)| endpoint(&line.text)).filter(|_| cause.side() == Side::Storage),
-        cites: citations,
+        citations,
         count: clues.iter().map(|clue| clue.sighting.count).sum(),
         is_from_outside: clues.iter().all(|clue| is_from_outside(clue.log, clue.sighting)),
     }

@@ -32,7 +32,7 @@ const ALLOWED_PATHS: [(&str, &str); 8] = [
 
 /// Reduces `object` to the allowed fields and masks the secrets in them.
 pub(super) fn redact_object(object: &mut Value) {
-    let redactor = Redactor::of([&*object]);
+    let redactor = Redactor::from_objects([&*object]);
     let mut kept = Value::Object(Map::new());
     let paths = ALLOWED_PATHS.iter().filter(|(kind, _)| kind.is_empty() || object["kind"] == *kind);
     for path in paths.flat_map(|(_, paths)| paths.split(' ')) {
@@ -62,7 +62,7 @@ fn binlog_expiry_settings(configuration: &str) -> String {
 /// Recursively masks secrets in strings, removes annotations, and hides the values of all environment variables.
 fn mask_strings(value: &mut Value, redactor: &Redactor) {
     match value {
-        Value::String(text) => *text = redactor.lines(text),
+        Value::String(text) => *text = redactor.external_output(text),
         Value::Array(items) => items.iter_mut().for_each(|item| mask_strings(item, redactor)),
         Value::Object(fields) => {
             fields.remove("annotations");

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use memchr::{memchr, memchr_iter, memrchr};
 
 use super::chronology::LinePosition;
-use super::evidence::{About, Log};
+use super::evidence::{Log, LogContext};
 use super::line_decoder::{LineDecoder, truncate_overlong};
 use super::line_text::{around, unquoted};
 use super::log_metadata::pod_prefix;
@@ -16,7 +16,7 @@ use super::log_time::LogTime;
 use super::matcher::Matcher;
 use super::signature::Signature;
 use super::signature_table::SIGNATURES;
-use crate::redact::line::{Before, bare, masked_line};
+use crate::redact::line::{MultilineRedactor, decode_log_line, redact_line};
 
 /// The minimum length of a line prefix that counts as a timestamp.
 const TIME_MIN: usize = 15;
@@ -34,7 +34,7 @@ pub struct Scanner {
     log: Log,
     lines: LineDecoder,
     /// The masking state, for secrets that span several lines.
-    before: Before,
+    before: MultilineRedactor,
     /// Caches match results by the line without its timestamp.
     known: HashMap<Vec<u8>, LineMatch>,
     /// The first and last upload line, for binlogs and then for backup chunks.
@@ -44,15 +44,14 @@ pub struct Scanner {
 impl Scanner {
     /// Creates a scanner for a user-supplied log or a probe.
     pub fn new(name: impl Into<String>) -> Self {
-        Self::about(name, About::default())
+        Self::with_context(name, LogContext::default())
     }
 
     /// Creates a scanner for a log whose source is known.
-    // RENAME: with_context
-    pub fn about(name: impl Into<String>, about: About) -> Self {
-        let log = Log { name: name.into(), about, ..Log::default() };
+    pub fn with_context(name: impl Into<String>, about: LogContext) -> Self {
+        let log = Log { name: name.into(), context: about, ..Log::default() };
         let lines = LineDecoder::new(false);
-        let before = Before::default();
+        let before = MultilineRedactor::default();
         Self { log, lines, before, known: HashMap::new(), progress: [None, None] }
     }
 
@@ -73,7 +72,7 @@ impl Scanner {
     pub(super) fn feed_known_line(&mut self, rows: &[&str], line: &str) {
         self.log.bytes += line.len() as u64 + 1;
         self.log.lines += 1;
-        let text = masked_line(line);
+        let text = redact_line(line);
         for row in SIGNATURES.iter().filter(|row| rows.contains(&row.id)) {
             self.log.record_match(row, self.log.lines, &text, LogTime::from_line(&text));
         }
@@ -109,7 +108,7 @@ impl Scanner {
             let Some(found) = found else { continue };
             let [first, last] = found.map(|at| {
                 let (start, end) = bounds(block, at);
-                let line = bare(&block[start..end.min(start + KNOWN_LENGTH)]);
+                let line = decode_log_line(&block[start..end.min(start + KNOWN_LENGTH)]);
                 let number = self.log.lines + 1 + count(&block[..at]);
                 LinePosition { number, at: LogTime::from_line(&line), writer: pod_prefix(&line).map(str::to_owned) }
             });
@@ -120,16 +119,16 @@ impl Scanner {
 
     /// Matches a candidate line. Errors tend to repeat, so results are cached, except near a multiline secret.
     fn line(&mut self, line: &[u8], number: u64) {
-        let is_silent = self.before.is_silent();
+        let is_silent = self.before.is_idle();
         let known = self.known.get(untimed(line)).filter(|_| is_silent).cloned();
         let (rows, text) = known.unwrap_or_else(|| {
-            let matched = match_line(self.before.line(&bare(&truncate_overlong(line))));
-            if is_silent && self.before.is_silent() && line.len() < KNOWN_LENGTH && self.known.len() < KNOWN_MAX {
+            let matched = match_line(self.before.redact_next(&decode_log_line(&truncate_overlong(line))));
+            if is_silent && self.before.is_idle() && line.len() < KNOWN_LENGTH && self.known.len() < KNOWN_MAX {
                 self.known.insert(untimed(line).to_vec(), matched.clone());
             }
             matched
         });
-        let at = LogTime::from_line(&bare(&line[..line.len().min(KNOWN_LENGTH)]));
+        let at = LogTime::from_line(&decode_log_line(&line[..line.len().min(KNOWN_LENGTH)]));
         for row in rows {
             self.log.record_match(row, number, &text, at);
         }
@@ -138,7 +137,7 @@ impl Scanner {
 
 /// Matches a masked line against the signatures.
 fn match_line(line: String) -> LineMatch {
-    let line = if line.contains('\\') { masked_line(&unquoted(&line)) } else { line };
+    let line = if line.contains('\\') { redact_line(&unquoted(&line)) } else { line };
     let matcher = Matcher::get();
     let Some(at) = matcher.next(line.as_bytes(), 0) else { return LineMatch::default() };
     let text = around(&line, at);
@@ -188,7 +187,7 @@ mod tests {
         let line = |minute: u32| format!("2026-11-22T10:{minute:02}:00Z (AccessDenied)\n");
         let mut scanner = Scanner::new("x");
         scanner.feed((line(1) + &line(2) + &line(9)).as_bytes());
-        let at = scanner.finish().sightings[0].at.map(|stamp| stamp.at.to_string());
+        let at = scanner.finish().sightings[0].last_time.map(|stamp| stamp.at.to_string());
         assert_eq!(at.as_deref(), Some("2026-11-22T10:09:00Z"));
     }
 
@@ -217,6 +216,6 @@ mod tests {
         let mut scanner = Scanner::new("x");
         scanner.feed(b"successfully uploaded chunk: a\nx\nsuccessfully uploaded chunk: AccessDenied.ibd\ny\n");
         let log = scanner.finish();
-        assert_eq!((log.progress_at, log.lines, log.sightings.len()), (3, 4, 0));
+        assert_eq!((log.last_chunk_line, log.lines, log.sightings.len()), (3, 4, 0));
     }
 }

@@ -4,9 +4,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cause::{Cause, Confidence};
-use super::evidence::{Form, Line, Log, Sighting};
+use super::evidence::{Log, LogOrigin, MatchedLine, Sighting};
 use super::line_text::truncate_for_display;
-use super::probe::PROBE;
+use super::probe::PROBE_LOG_NAME;
 
 /// How many lines are cited for a cause.
 pub(super) const MAX_CITATIONS: usize = 3;
@@ -23,8 +23,7 @@ pub struct Suspect {
     /// The `host:port` that the lines mention.
     pub endpoint: Option<String>,
     /// The strongest supporting lines.
-    // RENAME: citations
-    pub cites: Vec<Cite>,
+    pub citations: Vec<Citation>,
     /// The total number of supporting lines.
     pub count: u64,
     /// Whether all evidence comes from probes or manual commands, which may use another network path than the pods.
@@ -36,7 +35,8 @@ impl Suspect {
     ///
     /// A proxy that modifies requests also breaks signatures, and a new key would not help then.
     pub fn may_be_a_proxy(&self) -> bool {
-        self.cause == Cause::SecretKeyWrong && !self.cites.iter().any(|citation| citation.source.starts_with(PROBE))
+        self.cause == Cause::SecretKeyWrong
+            && !self.citations.iter().any(|citation| citation.source.starts_with(PROBE_LOG_NAME))
     }
 
     /// Returns whether the cause is only `Possible` and was seen only from outside the cluster.
@@ -49,8 +49,7 @@ impl Suspect {
 /// A line that is quoted as evidence.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Cite")]
-// RENAME: Citation
-pub struct Cite {
+pub struct Citation {
     /// The name of the log, object or probe.
     pub source: String,
     /// The line number, starting at 1. Null for the status of an object.
@@ -63,17 +62,16 @@ pub struct Cite {
     pub known_from: String,
 }
 
-impl Cite {
+impl Citation {
     /// Returns the position of the line, such as `pod.log:12`.
-    // RENAME: position
-    pub fn at(&self) -> String {
+    pub fn position(&self) -> String {
         self.line.map_or_else(|| self.source.clone(), |line| format!("{}:{line}", self.source))
     }
 
-    pub(super) fn new(log: &Log, sighting: &Sighting, line: &Line) -> Self {
+    pub(super) fn new(log: &Log, sighting: &Sighting, line: &MatchedLine) -> Self {
         Self {
             source: log.name.clone(),
-            line: (log.about.form != Form::State).then_some(line.number),
+            line: (log.context.source != LogOrigin::ObjectStatus).then_some(line.number),
             text: truncate_for_display(&line.text),
             signature: sighting.signature.id.to_owned(),
             known_from: sighting.signature.source.to_owned(),

@@ -23,10 +23,10 @@ fn s3_error_code_determines_the_cause() {
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::AccessKeyUnknown, Confidence::Certain));
     assert_eq!(
-        (diagnosis.leading.cites[0].line, diagnosis.leading.operations.as_slice()),
+        (diagnosis.leading.citations[0].line, diagnosis.leading.operations.as_slice()),
         (Some(2), &["ListObjectsV2".to_owned()][..])
     );
-    assert!(diagnosis.others.is_empty() && diagnosis.over.is_empty() && diagnosis.notes.is_empty());
+    assert!(diagnosis.others.is_empty() && diagnosis.resolved.is_empty() && diagnosis.notes.is_empty());
 }
 
 #[test]
@@ -34,7 +34,7 @@ fn error_followed_by_success_is_resolved() {
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n2026-11-22 03:00:00 [INFO] Backup was finished successfully\n";
     let diagnosis = diagnose_logs(&[log]);
     assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Likely));
-    assert_eq!(diagnosis.over[0].cause, Cause::Throttled);
+    assert_eq!(diagnosis.resolved[0].cause, Cause::Throttled);
 
     let log = "xbcloud: S3 error message: SlowDown\nsuccessfully uploaded chunk: a\n[ERROR] Backup was unsuccessful: Donor disappeared\n";
     assert_eq!(leading_cause(&[log]), (Cause::DatabaseSide, Confidence::Likely));
@@ -120,7 +120,7 @@ fn diagnose_with_known_storage(log: &str) -> Diagnosis {
     let mut scanner = Scanner::new("log");
     scanner.feed(log.as_bytes());
     let endpoints = vec!["minio.a.example:9000".to_owned()];
-    diagnose(&Evidence { logs: vec![scanner.finish()], places: endpoints, ..Evidence::default() })
+    diagnose(&Evidence { logs: vec![scanner.finish()], endpoints, ..Evidence::default() })
 }
 
 #[test]
@@ -219,7 +219,7 @@ fn log_that_ends_before_a_successful_log_is_resolved() {
     let success = |start: &str| format!("{start} [INFO] Backup was finished successfully\n");
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22T03:00:00Z")]);
     assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::Healthy, Confidence::Likely));
-    assert_eq!(diagnosis.over[0].cause, Cause::EndpointUnreachable);
+    assert_eq!(diagnosis.resolved[0].cause, Cause::EndpointUnreachable);
     assert_eq!(diagnosis.notes, ["`log0` ends before the successful backup in `log1`"]);
 
     let diagnosis = diagnose_logs(&[failed, &success("2026-11-22 03:00:00")]);
@@ -251,12 +251,12 @@ fn completed_upload_alone_is_not_a_successful_backup() {
     // The upload still resolves the errors before it.
     let refused = "xbcloud: Operation failed. Error: Couldn't connect to server\n";
     let diagnosis = diagnose_logs(&[&format!("{refused}{upload}")]);
-    assert_eq!((diagnosis.leading.cause, diagnosis.over[0].cause), (Cause::CannotTell, Cause::EndpointUnreachable));
+    assert_eq!((diagnosis.leading.cause, diagnosis.resolved[0].cause), (Cause::CannotTell, Cause::EndpointUnreachable));
 }
 
 #[test]
 fn full_disk_in_a_probe_means_the_storage_is_full() {
-    let mut scanner = Scanner::new(PROBE);
+    let mut scanner = Scanner::new(PROBE_LOG_NAME);
     scanner.feed(b"health: /minio/health/live: 500 no space left on device\nprobe: the server answers with errors\n");
     let diagnosis = diagnose(&Evidence { logs: vec![scanner.finish()], ..Evidence::default() });
     assert_eq!((diagnosis.leading.cause, diagnosis.leading.confidence), (Cause::StorageFull, Confidence::Likely));

@@ -38,7 +38,7 @@ pub(super) fn read_claims(value: &Value, file: &RepoPath) -> Vec<DeployClaim> {
             source: DeploySource::from_argo(source),
             path: text_field(source, "path")?,
             scope: if is_recursive { ManifestScope::Recursive } else { ManifestScope::FolderOnly },
-            fixed_by: forces_plain.then(|| format!("{field}.directory")),
+            forced_plain_by: forces_plain.then(|| format!("{field}.directory")),
             narrowed_by: narrowed_by.map(|name| format!("{field}.directory.{name}")),
             components: component_entries(kustomize, &format!("{field}.kustomize")),
             site: Site::default(),
@@ -72,15 +72,13 @@ pub fn sources(spec: &Value) -> Vec<(String, &Value)> {
 }
 
 /// Returns a source hydrator's staging branch and sync branch if they differ. Deploying then takes a second merge.
-// RENAME: hydrator_branches
-pub(crate) fn staging(spec: &Value) -> Option<(&str, &str)> {
+pub(crate) fn hydrator_branches(spec: &Value) -> Option<(&str, &str)> {
     let branch = |field: &str| spec.pointer(&format!("/sourceHydrator/{field}/targetBranch")).and_then(Value::as_str);
     branch("hydrateTo").zip(branch("syncSource")).filter(|(from, to)| from != to)
 }
 
 /// Returns the field with which an `AppProject` requires signed commits, if any.
-// RENAME: signature_requirement
-pub(crate) fn asks_for_signatures(project: &Value) -> Option<&'static str> {
+pub(crate) fn signature_requirement(project: &Value) -> Option<&'static str> {
     let list = |pointer: &str| project.pointer(pointer).and_then(Value::as_array).into_iter().flatten();
     let requires_gpg = |policy: &Value| policy.pointer("/gpg/mode").is_some_and(|mode| mode != "none");
     if list("/spec/sourceIntegrity/git/policies").any(requires_gpg) {
@@ -99,7 +97,7 @@ pub(super) fn record_signature_requirement(owner: &mut Owner, project: &Object) 
         && project.id.group == GROUP
         && project.id.kind == "AppProject"
         && project.id.name == name;
-    if is_owners_project && let Some(field) = asks_for_signatures(&project.value) {
+    if is_owners_project && let Some(field) = signature_requirement(&project.value) {
         let reason = format!("AppProject `{name}` takes only signed commits, the merge commit too ({field})");
         owner.suspended = Some(match &owner.suspended {
             Some(earlier) => format!("{earlier}; {reason}"),
@@ -116,7 +114,7 @@ fn suspension_reason(object: &Object, spec: &Value) -> Option<String> {
     {
         return Some(format!("metadata.annotations[{skip}]: \"true\""));
     }
-    if let Some((from, to)) = staging(spec) {
+    if let Some((from, to)) = hydrator_branches(spec) {
         return Some(format!("spec.sourceHydrator: somebody has to merge `{from}` into `{to}`"));
     }
     let automated = spec.pointer("/syncPolicy/automated").filter(|automated| !automated.is_null());

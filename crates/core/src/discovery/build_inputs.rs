@@ -9,7 +9,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::kustomization::{self, Kustomization};
-use super::resolve::{PathKind, Resolved, read, resolve};
+use super::resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 use crate::failure::{Failure, refused};
 use crate::kustomize::encoding;
 use crate::kustomize::files::{Entry, Files};
@@ -34,8 +34,7 @@ const FIELDS_WITH_PATH: [&str; 4] = ["patches", "patchesjson6902", "replacements
 /// # Errors
 /// Refuses remote bases, paths that leave the tree, cycles, and broken or ambiguous kustomizations; fails when the tree
 /// cannot be read.
-// RENAME: list_build_inputs
-pub fn closure(files: &dyn Files, root: &RepoPath) -> anyhow::Result<BTreeSet<RepoPath>> {
+pub fn list_build_inputs(files: &dyn Files, root: &RepoPath) -> anyhow::Result<BTreeSet<RepoPath>> {
     let mut collector =
         InputCollector { files, inputs: BTreeSet::new(), visited: BTreeSet::new(), ancestors: Vec::new() };
     match resolve(files, root)? {
@@ -57,7 +56,7 @@ struct InputCollector<'a> {
 
 impl InputCollector<'_> {
     /// Adds the inputs of a folder's kustomization. `referrer` is the file that includes the folder.
-    fn visit_folder(&mut self, resolved: &Resolved, referrer: Option<&RepoPath>) -> anyhow::Result<()> {
+    fn visit_folder(&mut self, resolved: &ResolvedPath, referrer: Option<&RepoPath>) -> anyhow::Result<()> {
         let folder = &resolved.real;
         self.inputs.extend(resolved.links.iter().cloned());
         if self.ancestors.contains(folder) {
@@ -69,7 +68,7 @@ impl InputCollector<'_> {
         if self.ancestors.len() > MAX_DEPTH {
             return Err(refused(format!("`{folder}` is more than {MAX_DEPTH} kustomizations deep")).into());
         }
-        let Some(file) = kustomization::in_folder(self.files, folder)? else {
+        let Some(file) = kustomization::find_in_folder(self.files, folder)? else {
             let referrer = referrer.map(|file| format!(" (in `{file}`)")).unwrap_or_default();
             return Err(refused(format!("folder `{folder}` has no kustomization{referrer}")).into());
         };
@@ -114,7 +113,7 @@ impl InputCollector<'_> {
         }
         let configs = match found.kind {
             PathKind::File => BTreeSet::from([found.real]),
-            PathKind::Folder => closure(self.files, &found.real)?,
+            PathKind::Folder => list_build_inputs(self.files, &found.real)?,
         };
         for config in configs {
             if let Ok(text) = encoding::text(&self.add_and_read(&config)?) {
@@ -126,7 +125,7 @@ impl InputCollector<'_> {
 
     /// Adds the files that a plugin configuration refers to. Invalid YAML is left for the builder to report.
     fn visit_plugin_config(&mut self, file: &RepoPath, text: &str) -> anyhow::Result<()> {
-        for document in yaml::documents(text).unwrap_or_default() {
+        for document in yaml::parse_documents(text).unwrap_or_default() {
             self.visit_value(file, &mut Vec::new(), &document)?;
         }
         Ok(())
@@ -167,7 +166,7 @@ impl InputCollector<'_> {
     }
 
     /// Resolves `path` relative to `file`. Returns `None` for a missing file, which the builder reports later.
-    fn resolve_entry(&self, file: &RepoPath, path: &str) -> anyhow::Result<Option<Resolved>> {
+    fn resolve_entry(&self, file: &RepoPath, path: &str) -> anyhow::Result<Option<ResolvedPath>> {
         let joined = file.parent().join(path);
         if let Ok(joined) = &joined
             && let Some(found) = resolve(self.files, joined)?
@@ -180,12 +179,12 @@ impl InputCollector<'_> {
         }
         match joined {
             Ok(_) => Ok(None),
-            Err(failure) => Err(refused(format!("{} (in `{file}`)", failure.fact)).into()),
+            Err(failure) => Err(refused(format!("{} (in `{file}`)", failure.message)).into()),
         }
     }
 
     /// Adds a file and the symbolic links that lead to it.
-    fn add_file(&mut self, found: &Resolved) {
+    fn add_file(&mut self, found: &ResolvedPath) {
         self.inputs.extend(found.links.iter().cloned());
         self.inputs.insert(found.real.clone());
     }
@@ -211,7 +210,7 @@ impl InputCollector<'_> {
         match resolve(self.files, file)? {
             Some(found) if found.kind == PathKind::File => {
                 self.add_file(&found);
-                read(self.files, &found.real)
+                read_build_input(self.files, &found.real)
             }
             _ => Ok(Arc::from([])),
         }

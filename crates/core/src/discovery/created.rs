@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 
 use memchr::memmem;
 
-use super::kustomization::{Kustomization, NAMES, in_folder};
+use super::kustomization::{Kustomization, NAMES, find_in_folder};
 use super::manifest_file::{Content, ManifestFile};
-use super::{Root, SurveyedTree, closure};
+use super::{IndexedTree, Root, list_build_inputs};
 use crate::failure::Failure;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::finding::Finding;
@@ -63,7 +63,7 @@ impl CreatedKustomization {
     ///
     /// # Errors
     /// Fails if the tree cannot be read.
-    pub fn check_complete(&self, tree: &SurveyedTree<'_>) -> anyhow::Result<Option<Finding>> {
+    pub fn check_complete(&self, tree: &IndexedTree<'_>) -> anyhow::Result<Option<Finding>> {
         let root = tree.list_plain_root(&self.file.parent())?;
         let unlisted = self.find_unlisted(tree.files(), &root)?;
         if unlisted.is_empty() {
@@ -103,7 +103,7 @@ impl CreatedKustomization {
 
     fn find_unlisted(&self, files: &dyn Files, root: &Root) -> anyhow::Result<Vec<RepoPath>> {
         // Patches and indirectly included files are in use too. A folder that does not build has only its direct entries.
-        let build_inputs = match closure(files, &root.path) {
+        let build_inputs = match list_build_inputs(files, &root.path) {
             Ok(inputs) => inputs,
             Err(error) if error.is::<Failure>() => BTreeSet::new(),
             Err(error) => return Err(error),
@@ -119,7 +119,7 @@ impl CreatedKustomization {
 
             let is_unlisted = if files.entry(path.as_str())? == Some(Entry::Folder) {
                 let is_overlay = path.is_in(&overlays) && files.entry(path.join("incident.yaml")?.as_str())?.is_some();
-                !is_overlay && !matches!(in_folder(files, path), Ok(Some(file)) if build_inputs.contains(&file))
+                !is_overlay && !matches!(find_in_folder(files, path), Ok(Some(file)) if build_inputs.contains(&file))
             } else {
                 ManifestFile::inspect(files, path)?.content == Content::Objects
             };

@@ -62,7 +62,7 @@ impl DeploySource {
     /// Records the URL of `object` if this source refers to it.
     pub(super) fn add_url_from(&mut self, object: &Object) {
         if self.refers_to(object) {
-            self.repositories.extend(object.text("/spec/url").and_then(GitAddress::parse));
+            self.repositories.extend(object.string_at("/spec/url").and_then(GitAddress::parse));
         }
     }
 

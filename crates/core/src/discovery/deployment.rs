@@ -36,8 +36,7 @@ pub(super) struct DeployClaim {
     /// How the folder is read if it has no kustomization.
     pub(super) scope: ManifestScope,
     /// The field that makes Argo CD apply plain manifests even if the folder has a kustomization.
-    // RENAME: forced_plain_by
-    pub(super) fixed_by: Option<String>,
+    pub(super) forced_plain_by: Option<String>,
     /// The field that changes which files Argo CD reads, such as `directory.include`.
     pub(super) narrowed_by: Option<String>,
     /// Components added by the controller: the field and the folder as written.
@@ -115,7 +114,7 @@ impl Deployment {
 
     /// Returns whether the controller builds the folder's kustomization.
     pub(super) fn is_built(&self, graph: &IncludeGraph) -> bool {
-        self.claim.fixed_by.is_none() && graph.nodes.contains_key(&self.folder)
+        self.claim.forced_plain_by.is_none() && graph.nodes.contains_key(&self.folder)
     }
 
     /// Returns whether this deployment applies `folder`, directly or not. `includers` are the kustomizations that include it.

@@ -25,10 +25,10 @@ pub(super) fn parse_matching(text: &str, is_wanted: impl Fn(&str) -> bool) -> Pa
     let mut parsed = ParsedDocuments { values: Vec::new(), error: None };
     let is_crd = |document: &str| document.lines().any(|line| line.trim_end() == "kind: CustomResourceDefinition");
     for document in DOCUMENT_SEPARATOR.split(text).filter(|document| is_wanted(document) && !is_crd(document)) {
-        match yaml::documents(document) {
+        match yaml::parse_documents(document) {
             Ok(values) => values.into_iter().for_each(|value| flatten(value, &mut parsed.values)),
             Err(failure) => {
-                parsed.error.get_or_insert_with(|| yaml::documents(text).err().unwrap_or(failure));
+                parsed.error.get_or_insert_with(|| yaml::parse_documents(text).err().unwrap_or(failure));
             }
         }
     }
@@ -118,6 +118,6 @@ mod tests {
     fn invalid_document_is_reported_and_the_others_are_parsed() {
         let parsed = parse_matching("a: 1\n---\nb: [\n---\nkind: List\nitems: [{c: 1}, {c: 2}]\n", |_| true);
         assert_eq!(parsed.values.len(), 3);
-        assert!(parsed.error.unwrap().fact.contains("line "), "a line");
+        assert!(parsed.error.unwrap().message.contains("line "), "a line");
     }
 }

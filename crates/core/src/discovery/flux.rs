@@ -28,7 +28,7 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
         file: file.clone(),
         manifest: object.value.clone(),
         namespace: text_field(spec, "targetNamespace"),
-        substitutes: spec.get("postBuild").and_then(Substitution::of),
+        substitutes: spec.get("postBuild").and_then(Substitution::from_post_build),
         transforms: read_transforms(spec),
         suspended: (spec.get("suspend") == Some(&Value::Bool(true))).then(|| "spec.suspend: true".to_owned()),
     };
@@ -36,7 +36,7 @@ pub(super) fn read_claim(value: &Value, file: &RepoPath) -> Option<DeployClaim> 
         source: DeploySource::from_flux(&spec["sourceRef"], object.id.namespace.as_deref()),
         path: text_field(spec, "path").unwrap_or_default(),
         scope: ManifestScope::FluxGenerated,
-        fixed_by: None,
+        forced_plain_by: None,
         narrowed_by: None,
         components: component_entries(spec, "spec"),
         owner,

@@ -157,5 +157,5 @@ fn possible_paths(text: &str) -> impl Iterator<Item = &str> {
 /// Adds the file name to an error and keeps its hint.
 fn unreadable_file_error(file: &RepoPath, failure: Failure) -> Failure {
     let hint = failure.hint;
-    Failure { hint, ..refused(format!("`{file}` cannot be read: {}", failure.fact)) }
+    Failure { hint, ..refused(format!("`{file}` cannot be read: {}", failure.message)) }
 }

@@ -157,7 +157,7 @@ impl Walker<'_> {
         traversal.ancestors.push(deployment.folder);
         for (file, Object { mut value, .. }) in self.render(&input)? {
             if let Some(substitution) = substitution {
-                substitution.fill(&mut value);
+                substitution.apply(&mut value);
             }
             for claim in self.read_object((file, Object::new(value)), &parent.site, traversal)? {
                 self.descend(&claim, traversal)?;
@@ -227,7 +227,7 @@ pub(super) fn is_followed(object: &Object) -> bool {
 fn flux_revision(claim: &DeployClaim, sources: &[FileObject]) -> Option<Revision> {
     sources
         .iter()
-        .filter(|(_, source)| claim.source.refers_to(source) && source.text("/spec/url").is_some())
+        .filter(|(_, source)| claim.source.refers_to(source) && source.string_at("/spec/url").is_some())
         .max_by_key(|(file, _)| common_depth(file, &claim.site.entry_point))
         .map(|(_, source)| Revision::from_flux_ref(&source.value["spec"]["ref"]))
 }

@@ -39,8 +39,7 @@ impl IncidentFile {
     ///
     /// # Errors
     /// Fails if the file is missing, empty, not text, or not a valid incident.
-    // RENAME: parse
-    pub fn read(&self) -> Result<Incident, Failure> {
+    pub fn parse(&self) -> Result<Incident, Failure> {
         if self.bytes.iter().all(u8::is_ascii_whitespace) {
             return Err(refused("it is missing or empty, but its overlay is still there"));
         }
@@ -53,8 +52,7 @@ impl IncidentFile {
 ///
 /// # Errors
 /// Fails when such a file cannot be read.
-// RENAME: find_incident_files
-pub fn incidents(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<IncidentFile>> {
+pub fn find_incident_files(files: &dyn Files, paths: &[(String, Entry)]) -> anyhow::Result<Vec<IncidentFile>> {
     let mut overlays: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (path, entry) in paths {
         if matches!(entry, Entry::File { .. })

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::site::Site;
 use super::unmanaged::UnmanagedCluster;
-use super::{Owner, Root, Survey, SurveyedTree};
+use super::{IndexedTree, Owner, RepoDiscovery, Root};
 use crate::model::path::RepoPath;
 use crate::model::revision::Revision;
 
@@ -26,8 +26,7 @@ pub struct Installation {
 #[derive(Debug, Clone, PartialEq)]
 pub struct Inventory {
     /// Every root that has a cluster.
-    // RENAME: discovery
-    pub survey: Survey,
+    pub discovery: RepoDiscovery,
     /// Further kustomizations that have a cluster. No known owner deploys them, but something else may.
     pub unowned: Vec<Root>,
     /// The clusters that leeward cannot change.
@@ -42,13 +41,13 @@ impl Inventory {
     }
 }
 
-impl SurveyedTree<'_> {
+impl IndexedTree<'_> {
     /// Builds the inventory. `selected` adds roots that the user named and discovery may not have found.
     ///
     /// # Errors
     /// Fails when a file cannot be read.
     pub fn inventory(&self, selected: &[Root]) -> anyhow::Result<Inventory> {
-        let discovery = self.survey()?;
+        let discovery = self.discover()?;
         let unowned = self.unowned_roots(&discovery)?;
         let roots: Vec<&Root> = discovery.roots.iter().chain(&unowned).chain(selected).collect();
         let paths: BTreeSet<RepoPath> = roots.iter().map(|root| root.path.clone()).collect();
@@ -73,12 +72,12 @@ impl SurveyedTree<'_> {
         }
 
         let unmanaged = self.unmanaged_clusters(&roots)?;
-        Ok(Inventory { survey: discovery, unowned, unmanaged, installations })
+        Ok(Inventory { discovery, unowned, unmanaged, installations })
     }
 
     /// Returns the kustomizations with a cluster that `discovery` omits, if nothing includes them or an
     /// `ApplicationSet` deploys them.
-    pub fn unowned_roots(&self, discovery: &Survey) -> anyhow::Result<Vec<Root>> {
+    pub fn unowned_roots(&self, discovery: &RepoDiscovery) -> anyhow::Result<Vec<Root>> {
         let deployed: BTreeSet<&RepoPath> =
             self.owners.all_deployments().map(|deployment| &deployment.folder).collect();
         let mut folders: BTreeSet<RepoPath> =
@@ -91,7 +90,7 @@ impl SurveyedTree<'_> {
             .iter()
             .filter(|folder| !self.graph.is_included(folder) || deployed.contains(folder))
             .filter(|folder| !self.graph.nodes[*folder].is_component && self.graph.find_build_error(folder).is_none())
-            .map(|folder| self.named_root(folder))
+            .map(|folder| self.root_at(folder))
             .collect()
     }
 }

@@ -33,7 +33,7 @@ impl Kustomization {
     }
 
     pub(super) fn read(text: &str) -> Result<Self, Failure> {
-        match yaml::documents(text)?.into_iter().next() {
+        match yaml::parse_documents(text)?.into_iter().next() {
             Some(Value::Object(fields)) => Ok(Self { fields }),
             None => Err(refused("it is empty")),
             Some(_) => Err(refused("line 1: not a mapping of fields")),
@@ -71,8 +71,7 @@ impl Kustomization {
 ///
 /// # Errors
 /// Fails if the folder has several kustomization files or cannot be read.
-// RENAME: find_in_folder
-pub fn in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<RepoPath>> {
+pub fn find_in_folder(files: &dyn Files, folder: &RepoPath) -> anyhow::Result<Option<RepoPath>> {
     let mut found = Vec::new();
     for name in NAMES {
         let file = folder.join(name)?;

@@ -49,21 +49,20 @@ mod variables;
 mod tests;
 
 pub use argo::sources as argo_sources;
-pub use build_inputs::closure;
+pub use build_inputs::list_build_inputs;
 pub use created::CreatedKustomization;
-pub use incident::{IncidentFile, incidents};
+pub use incident::{IncidentFile, find_incident_files};
 pub use inventory::{Installation, Inventory};
-pub use resolve::{PathKind, Resolved, read, resolve};
+pub use resolve::{PathKind, ResolvedPath, read_build_input, resolve};
 pub use root::{Controller, Owner, Root, Transform, TransformEffect};
 pub use secret::{Sealing, SealingController, SecretForm, SecretLookup, SecretSource, SecretSources, SecretTree};
 pub use site::Site;
-pub use tree::SurveyedTree;
+pub use tree::IndexedTree;
 pub use unmanaged::{ClusterOrigin, UnmanagedCluster};
 
 /// The roots and incidents found in a tree.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: RepoDiscovery
-pub struct Survey {
+pub struct RepoDiscovery {
     /// The roots that contain a cluster, sorted by path.
     pub roots: Vec<Root>,
     /// Assumptions and warnings for the reviewer of a change.
@@ -76,8 +75,7 @@ pub struct Survey {
 ///
 /// # Errors
 /// Fails when a file cannot be read.
-// RENAME: any_manifest_contains
-pub fn mentions(files: &dyn Files, paths: &[(String, Entry)], text: &str) -> anyhow::Result<bool> {
+pub fn any_manifest_contains(files: &dyn Files, paths: &[(String, Entry)], text: &str) -> anyhow::Result<bool> {
     let finder = memmem::Finder::new(text);
     for (path, _) in paths.iter().filter(|(path, entry)| matches!(entry, Entry::File { .. }) && scan::is_yaml(path)) {
         if finder.find(&files.read(path)?).is_some() {
@@ -91,30 +89,31 @@ pub fn mentions(files: &dyn Files, paths: &[(String, Entry)], text: &str) -> any
 ///
 /// # Errors
 /// Fails when a file cannot be read.
-// RENAME: discover
-pub fn survey(files: &dyn Files, paths: &[(String, Entry)], remotes: &[String]) -> anyhow::Result<Survey> {
-    SurveyedTree::read(files, paths, remotes)?.survey()
+pub fn discover(files: &dyn Files, paths: &[(String, Entry)], remotes: &[String]) -> anyhow::Result<RepoDiscovery> {
+    IndexedTree::read(files, paths, remotes)?.discover()
 }
 
 /// Returns every root that a controller deploys or that contains a cluster, sorted by path.
 ///
 /// # Errors
 /// Fails when a file cannot be read.
-// RENAME: find_deployed_roots
-pub fn deployed(files: &dyn Files, paths: &[(String, Entry)], remotes: &[String]) -> anyhow::Result<Vec<Root>> {
-    SurveyedTree::read(files, paths, remotes)?.deployed()
+pub fn find_deployed_roots(
+    files: &dyn Files,
+    paths: &[(String, Entry)],
+    remotes: &[String],
+) -> anyhow::Result<Vec<Root>> {
+    IndexedTree::read(files, paths, remotes)?.deployed_roots()
 }
 
 /// Returns the root at `path`, with its owners.
 ///
 /// # Errors
 /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
-// RENAME: find_root_at
-pub fn named_root(
+pub fn find_root_at(
     files: &dyn Files,
     paths: &[(String, Entry)],
     remotes: &[String],
     path: &RepoPath,
 ) -> anyhow::Result<Root> {
-    SurveyedTree::read(files, paths, remotes)?.named_root(path)
+    IndexedTree::read(files, paths, remotes)?.root_at(path)
 }

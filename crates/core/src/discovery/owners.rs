@@ -55,7 +55,7 @@ pub(super) fn find(scan: &TreeScan<'_>, remotes: &[String], graph: &IncludeGraph
             continue;
         }
         for object in parsed.values.into_iter().map(Object::new) {
-            let options = object.text("/data/kustomize.buildOptions").unwrap_or_default();
+            let options = object.string_at("/data/kustomize.buildOptions").unwrap_or_default();
             owners.allows_outside_files |= object.id.name == "argocd-cm" && options.contains("LoadRestrictionsNone");
             if DeploySource::is_git_repository(&object) || object.id.kind == "AppProject" {
                 settings.push((file.path.clone(), object.clone()));
@@ -152,7 +152,7 @@ impl Owners {
     /// Returns the deployments that could apply `path`: those of the path itself, of the kustomizations that include it
     /// (`includers`), and of all their parent folders.
     pub(super) fn deployments_reaching(&self, path: &RepoPath, includers: &BTreeSet<RepoPath>) -> Vec<&Deployment> {
-        let mut folders: BTreeSet<RepoPath> = includers.iter().chain([path]).flat_map(RepoPath::folders).collect();
+        let mut folders: BTreeSet<RepoPath> = includers.iter().chain([path]).flat_map(RepoPath::ancestors).collect();
         folders.extend(includers.iter().chain([path]).cloned());
         let mut indices: Vec<usize> =
             folders.iter().filter_map(|folder| self.by_folder.get(folder)).flatten().copied().collect();

@@ -44,7 +44,7 @@ pub(super) fn outermost_kustomization(folder: &RepoPath, top: &RepoPath, graph: 
 
 /// Returns whether a controller reads a file with this name. `scope` is `None` for an unknown controller.
 fn has_manifest_name(file: &RepoPath, scope: Option<ManifestScope>) -> bool {
-    if config::FILES.contains(&file.as_str()) || NAMES.contains(&file.name()) {
+    if config::CONFIG_FILE_NAMES.contains(&file.as_str()) || NAMES.contains(&file.name()) {
         return false;
     }
 
@@ -125,8 +125,8 @@ impl FolderLister<'_> {
             cluster_manifests: cluster_manifests.cloned().collect(),
             manifests: listing.manifests.into_iter().collect(),
             possible_manifests: listing.possible_manifests.into_iter().collect(),
-            manifests_unsure: listing.ambiguity,
-            fixed_by: deployments.iter().find_map(|deployment| deployment.claim.fixed_by.clone()),
+            manifests_ambiguity: listing.ambiguity,
+            forced_plain_by: deployments.iter().find_map(|deployment| deployment.claim.forced_plain_by.clone()),
             ..Root::new(folder.clone(), None)
         })
     }
@@ -260,7 +260,7 @@ impl FolderLister<'_> {
     /// Returns a reason for ambiguity if the folder is a Helm chart or holds its templates.
     fn check_chart(&self, rules: &FolderRules<'_>) -> Option<String> {
         let folder = rules.folder;
-        let enclosing = folder.folders().chain([folder.clone()]);
+        let enclosing = folder.ancestors().chain([folder.clone()]);
         let templates = enclosing.filter(|folder| rules.scope.is_none() && folder.name() == "templates");
         let chart_folders = templates.map(|folder| folder.parent()).chain([folder.clone()]);
 

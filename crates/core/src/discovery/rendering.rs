@@ -215,7 +215,7 @@ impl<'a> SourceFiles<'a> {
             (
                 object.value["spec"] == rendered.value["spec"],
                 rendered.id.name.contains(&object.id.name),
-                object.text("/spec/path") == rendered.text("/spec/path"),
+                object.string_at("/spec/path") == rendered.string_at("/spec/path"),
                 object.id.namespace == rendered.id.namespace,
             )
         };

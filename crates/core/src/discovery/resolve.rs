@@ -19,8 +19,7 @@ pub enum PathKind {
 
 /// The result of following the symbolic links in a path.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ResolvedPath
-pub struct Resolved {
+pub struct ResolvedPath {
     /// The path without links.
     pub real: RepoPath,
     pub kind: PathKind,
@@ -32,10 +31,10 @@ pub struct Resolved {
 ///
 /// # Errors
 /// Fails on a link that leaves the tree, a link cycle, a submodule, or a read error.
-pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Resolved>> {
+pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<ResolvedPath>> {
     let kind = |entry: &Entry| if *entry == Entry::Folder { PathKind::Folder } else { PathKind::File };
     if let Ok(Some(entry @ (Entry::File { .. } | Entry::Folder))) = files.entry(path.as_str()) {
-        return Ok(Some(Resolved { real: path.clone(), kind: kind(&entry), links: Vec::new() }));
+        return Ok(Some(ResolvedPath { real: path.clone(), kind: kind(&entry), links: Vec::new() }));
     }
     // Walk the path one component at a time. This also gives a precise error for a path inside a submodule.
     let found = follow(files, path.as_str(), MAX_LINKS).map_err(|error| match error {
@@ -45,15 +44,14 @@ pub fn resolve(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Option<Reso
     })?;
     let Some(found) = found else { return Ok(None) };
     let links = found.links.iter().map(|link| RepoPath::parse(link)).collect::<Result<_, _>>()?;
-    Ok(Some(Resolved { real: RepoPath::parse(&found.path)?, kind: kind(&found.entry), links }))
+    Ok(Some(ResolvedPath { real: RepoPath::parse(&found.path)?, kind: kind(&found.entry), links }))
 }
 
 /// Reads an input file of a build. Symbolic links in `path` must already be resolved.
 ///
 /// # Errors
 /// Fails if the file cannot be read or exceeds the builder's size limit. A known size is checked before reading.
-// RENAME: read_build_input
-pub fn read(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Arc<[u8]>> {
+pub fn read_build_input(files: &dyn Files, path: &RepoPath) -> anyhow::Result<Arc<[u8]>> {
     let too_long = || refused(format!("`{path}` passes the limit of {FILE_BYTES} bytes in one file"));
     if files.size(path.as_str())?.is_some_and(|size| size > FILE_BYTES as u64) {
         return Err(too_long().into());

@@ -92,11 +92,9 @@ pub struct Root {
     /// For plain folders with an unknown controller: further manifests that only some controllers apply.
     pub possible_manifests: Vec<RepoPath>,
     /// The field that makes Argo CD ignore any kustomization in the folder, such as `spec.source.directory`.
-    // RENAME: forced_plain_by
-    pub fixed_by: Option<String>,
+    pub forced_plain_by: Option<String>,
     /// Why `manifests` may differ from the files that the controller applies.
-    // RENAME: manifests_ambiguity
-    pub manifests_unsure: Option<String>,
+    pub manifests_ambiguity: Option<String>,
 }
 
 impl Root {
@@ -122,7 +120,7 @@ impl Root {
 
     /// Returns paths below the root as entries of `resources`.
     pub fn to_resource_entries(&self, paths: &[RepoPath]) -> Vec<String> {
-        let relative = paths.iter().filter_map(|path| path.below(&self.path));
+        let relative = paths.iter().filter_map(|path| path.relative_to(&self.path));
         // kustomize would try to fetch a name such as `db@eu.yaml`.
         relative.map(|path| if is_remote(path) { format!("./{path}") } else { path.to_owned() }).collect()
     }
@@ -141,14 +139,14 @@ impl Root {
 
     /// Returns an error with a hint if leeward cannot safely create a kustomization in this plain folder.
     pub fn conversion_refusal(&self) -> Option<Failure> {
-        if let (Some(field), Some(owner)) = (&self.fixed_by, &self.owner) {
+        if let (Some(field), Some(owner)) = (&self.forced_plain_by, &self.owner) {
             let message = format!(
                 "Argo CD applies the files in `{}` as they are, because of `{field}` in `{}`: a kustomization there has no effect",
                 self.path, owner.file
             );
             // Removing only the field would make Argo CD skip the subfolders and prune their objects.
             let resources = self.to_resource_entries(&self.manifests);
-            let content = match self.manifests_unsure {
+            let content = match self.manifests_ambiguity {
                 Some(_) => "lists all that is applied from there today".to_owned(),
                 None => format!("says only `resources: {}`", serde_json::json!(resources)),
             };
@@ -158,7 +156,7 @@ impl Root {
             )));
         }
 
-        let reason = self.manifests_unsure.as_ref()?;
+        let reason = self.manifests_ambiguity.as_ref()?;
         let folder = &self.path;
         let candidates = self.to_resource_entries(&[&self.manifests[..], &self.possible_manifests[..]].concat());
         Some(refused(format!("cannot tell what is applied from `{folder}` today: {reason}")).hint(format!(
@@ -169,8 +167,7 @@ impl Root {
     }
 
     /// Returns an error with a hint if the root has no kustomization to add an overlay to.
-    // RENAME: missing_kustomization_error
-    pub fn refusal(&self) -> Option<Failure> {
+    pub fn missing_kustomization_error(&self) -> Option<Failure> {
         if self.kustomization.is_some() {
             return None;
         }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::deployment::Deployment;
-use super::{CreatedKustomization, Root, SurveyedTree, plain};
+use super::{CreatedKustomization, IndexedTree, Root, plain};
 use crate::failure::Failure;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
@@ -21,7 +21,7 @@ pub(super) enum UnreadableRoots {
 
 /// The roots chosen so far, and the problems to report about them.
 pub(super) struct RootSelection<'a> {
-    tree: &'a SurveyedTree<'a>,
+    tree: &'a IndexedTree<'a>,
     policy: UnreadableRoots,
     roots: BTreeMap<RepoPath, Root>,
     /// The error of each unreadable root.
@@ -38,7 +38,7 @@ pub(super) struct RootSelection<'a> {
 
 impl<'a> RootSelection<'a> {
     /// Selects the roots of every cluster in `tree`.
-    pub(super) fn for_clusters(tree: &'a SurveyedTree<'a>, policy: UnreadableRoots) -> anyhow::Result<Self> {
+    pub(super) fn for_clusters(tree: &'a IndexedTree<'a>, policy: UnreadableRoots) -> anyhow::Result<Self> {
         let mut selection = Self {
             tree,
             policy,
@@ -190,7 +190,7 @@ impl<'a> RootSelection<'a> {
             findings.extend(self.assumptions.iter().map(|message| Finding::note("source-assumed", message.clone())));
         }
         findings.extend(self.unreadable.iter().map(|(folder, failure)| {
-            let message = format!("`{folder}` is left out: {}", failure.fact);
+            let message = format!("`{folder}` is left out: {}", failure.message);
             let finding = Finding::warn("kustomization-unreadable", message);
             match &failure.hint {
                 Some(hint) => finding.hint(hint.clone()),

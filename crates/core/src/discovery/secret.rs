@@ -191,8 +191,8 @@ impl SecretSources {
     /// Finds the store of an `ExternalSecret`. `deployments` holds that object once for each unit that deploys it.
     fn find_store(&self, cluster: &ClusterId, deployments: &[Candidate<'_>]) -> Result<Object, String> {
         let external = deployments[0].object;
-        let name = external.text("/spec/secretStoreRef/name").ok_or("it has no `secretStoreRef`")?;
-        let kind = external.text("/spec/secretStoreRef/kind").unwrap_or("SecretStore");
+        let name = external.string_at("/spec/secretStoreRef/name").ok_or("it has no `secretStoreRef`")?;
+        let kind = external.string_at("/spec/secretStoreRef/kind").unwrap_or("SecretStore");
 
         let stores = self.find_on_site(cluster, &SecretRole::Store { kind: kind.to_owned(), name: name.to_owned() });
         let store = unique_candidate(&stores)

@@ -68,7 +68,8 @@ impl SourceIgnore {
 
     /// Returns whether a `.sourceignore` file or one of `source_rules` excludes a file.
     pub(super) fn excludes(&self, file: &RepoPath, source_rules: &[&Patterns]) -> bool {
-        let nearest = file.folders().find_map(|folder| self.by_folder.get(&folder)?.excludes(file.below(&folder)?));
+        let nearest =
+            file.ancestors().find_map(|folder| self.by_folder.get(&folder)?.excludes(file.relative_to(&folder)?));
         nearest == Some(true) || source_rules.iter().any(|patterns| patterns.excludes(file.as_str()) == Some(true))
     }
 }

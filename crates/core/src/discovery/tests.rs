@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::*;
-use crate::failure::{Kind, hint_of, kind_of};
+use crate::failure::{FailureKind, hint_of, kind_of};
 use crate::kustomize::files::{Memory, ReadError};
 use crate::kustomize::restrict::Restrictor;
 
@@ -68,24 +68,24 @@ impl TestRepo {
         files.chain(self.links.clone()).collect()
     }
 
-    fn discover(&self) -> Survey {
-        survey(self, &self.paths(), &self.remotes).unwrap()
+    fn discover(&self) -> RepoDiscovery {
+        discover(self, &self.paths(), &self.remotes).unwrap()
     }
 
     fn root_at(&self, root: &str) -> Result<Root, anyhow::Error> {
-        named_root(self, &self.paths(), &self.remotes, &path(root))
+        find_root_at(self, &self.paths(), &self.remotes, &path(root))
     }
 
     /// Returns the build inputs of `root`, separated by spaces.
     fn build_inputs(&self, root: &str) -> String {
-        let needed = closure(self, &path(root)).unwrap();
+        let needed = list_build_inputs(self, &path(root)).unwrap();
         needed.iter().map(RepoPath::as_str).collect::<Vec<_>>().join(" ")
     }
 
     /// Returns the message with which listing the build inputs of `root` is refused.
     fn build_inputs_error(&self, root: &str) -> String {
-        let error = closure(self, &path(root)).unwrap_err();
-        assert_eq!(kind_of(&error), Kind::Refused, "{error:#}");
+        let error = list_build_inputs(self, &path(root)).unwrap_err();
+        assert_eq!(kind_of(&error), FailureKind::Refused, "{error:#}");
         format!("{error:#}")
     }
 }
@@ -95,7 +95,7 @@ fn path(text: &str) -> RepoPath {
 }
 
 /// Returns the paths of the roots, separated by spaces. Roots without a kustomization are in brackets.
-fn root_paths(discovery: &Survey) -> String {
+fn root_paths(discovery: &RepoDiscovery) -> String {
     let name = |root: &Root| match root.kustomization {
         Some(_) => root.path.to_string(),
         None => format!("[{}]", root.path),
@@ -104,18 +104,18 @@ fn root_paths(discovery: &Survey) -> String {
 }
 
 /// Returns the paths of the roots without an owner.
-fn unowned_root_paths(discovery: &Survey) -> String {
+fn unowned_root_paths(discovery: &RepoDiscovery) -> String {
     let roots = discovery.roots.iter().filter(|root| root.owner.is_none());
     roots.map(|root| root.path.to_string()).collect::<Vec<_>>().join(" ")
 }
 
 /// Returns the message of the finding with this id.
-fn finding_message<'a>(discovery: &'a Survey, id: &str) -> &'a str {
+fn finding_message<'a>(discovery: &'a RepoDiscovery, id: &str) -> &'a str {
     let finding = discovery.findings.iter().find(|finding| finding.id == id);
-    &finding.unwrap_or_else(|| panic!("no `{id}` in {:?}", discovery.findings)).fact
+    &finding.unwrap_or_else(|| panic!("no `{id}` in {:?}", discovery.findings)).message
 }
 
-fn finding_ids(discovery: &Survey) -> Vec<&'static str> {
+fn finding_ids(discovery: &RepoDiscovery) -> Vec<&'static str> {
     discovery.findings.iter().map(|finding| finding.id).collect()
 }
 
@@ -161,7 +161,7 @@ fn overlay_deployed_by_flux_is_the_only_root() {
         owner.transforms.iter().map(|transform| (transform.field.as_str(), transform.effect)).collect();
     assert_eq!(transforms, [("spec.patches[0]", TransformEffect::BackupBlock)]);
     let substitution = owner.substitutes.unwrap();
-    assert!(substitution.variables["size"] == "3" && substitution.from == ["ConfigMap/vars"]);
+    assert!(substitution.variables["size"] == "3" && substitution.sources == ["ConfigMap/vars"]);
 }
 
 #[test]
@@ -232,7 +232,7 @@ fn a_plain_folder_lists_what_flux_applies_there() {
     let root = &discovery.roots[0];
     assert_eq!(root.manifests, [path("apps/pxc/cr.yaml"), path("apps/pxc/secret.yml"), path("apps/web")]);
     assert_eq!(root.owner.as_ref().unwrap().suspended.as_deref(), Some("spec.suspend: true"));
-    assert_eq!(root.refusal().unwrap().hint_text().as_deref(), Some("--create-kustomization"));
+    assert_eq!(root.missing_kustomization_error().unwrap().hint_text().as_deref(), Some("--create-kustomization"));
 }
 
 #[test]
@@ -278,7 +278,11 @@ fn generated_paths_are_reported_only_if_a_root_has_no_owner() {
     files.extend(rest);
     let discovery = TestRepo::new(&files).discover();
     assert_eq!(finding_ids(&discovery), ["root-unowned", "owner-generated"]);
-    assert!(discovery.findings[1].fact.contains("`chart/app.yaml`, `set.yaml`"), "{}", discovery.findings[1].fact);
+    assert!(
+        discovery.findings[1].message.contains("`chart/app.yaml`, `set.yaml`"),
+        "{}",
+        discovery.findings[1].message
+    );
 
     let owner = argo("pxc", "{path: pxc}");
     files.push(("owner.yaml", &owner));
@@ -369,7 +373,7 @@ fn flux_variables_come_from_the_nearest_config_map_and_never_from_a_secret() {
     let substitution = discovery.roots[0].owner.clone().unwrap().substitutes.unwrap();
     let known: Vec<_> = substitution.variables.iter().map(|(name, value)| format!("{name}={value}")).collect();
     assert_eq!(known, ["A=in-place", "B=prod"]);
-    assert_eq!(substitution.from, ["Secret/keys", "ConfigMap/gone"]);
+    assert_eq!(substitution.sources, ["Secret/keys", "ConfigMap/gone"]);
 }
 
 #[test]
@@ -382,10 +386,10 @@ fn argo_directory_settings_override_a_kustomization() {
     };
     let forced_plain = root_for("{path: a, directory: {recurse: true}}");
     assert_eq!(
-        (forced_plain.kustomization.clone(), forced_plain.fixed_by.as_deref()),
+        (forced_plain.kustomization.clone(), forced_plain.forced_plain_by.as_deref()),
         (None, Some("spec.source.directory"))
     );
-    let hint = |root: &Root| root.refusal().unwrap().hint_text().unwrap();
+    let hint = |root: &Root| root.missing_kustomization_error().unwrap().hint_text().unwrap();
     assert!(
         hint(&forced_plain).ends_with(r#"in `a` that says only `resources: ["cr.yaml"]`"#),
         "{}",
@@ -401,7 +405,7 @@ fn argo_directory_settings_override_a_kustomization() {
         assert!(hint(&ambiguous).ends_with("lists all that is applied from there today"), "{}", hint(&ambiguous));
     }
     let built = root_for("{path: a, directory: {recurse: false}}");
-    assert!(built.refusal().is_none() && built.owner.is_some());
+    assert!(built.missing_kustomization_error().is_none() && built.owner.is_some());
 }
 
 #[test]

@@ -6,8 +6,8 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::resolve::read;
-use super::{TransformEffect, closure};
+use super::resolve::read_build_input;
+use super::{TransformEffect, list_build_inputs};
 use crate::failure::Failure;
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
@@ -24,7 +24,7 @@ pub(super) fn patch_entry_effect(entry: &Value) -> TransformEffect {
     let allows_rename = entry.pointer("/options/allowNameChange") == Some(&Value::Bool(true));
     let option_effect = if allows_rename { TransformEffect::Names } else { TransformEffect::Other };
     let documents = match entry.get("patch") {
-        Some(Value::String(text)) => yaml::documents(text).unwrap_or_default(),
+        Some(Value::String(text)) => yaml::parse_documents(text).unwrap_or_default(),
         Some(value) => vec![value.clone()],
         None => Vec::new(),
     };
@@ -51,7 +51,7 @@ pub(super) fn patch_effect(patch: &Value, target: Option<&Value>) -> TransformEf
 /// Estimates the effect of the component at `entry`, relative to `folder`, from keywords in its files.
 pub(super) fn component_effect(files: &dyn Files, folder: &RepoPath, entry: &str) -> anyhow::Result<TransformEffect> {
     let Ok(component) = folder.join(entry) else { return Ok(TransformEffect::BackupBlock) };
-    let inputs = match closure(files, &component) {
+    let inputs = match list_build_inputs(files, &component) {
         Ok(inputs) => inputs,
         Err(error) if error.is::<Failure>() => return Ok(TransformEffect::BackupBlock),
         Err(error) => return Err(error),
@@ -59,7 +59,7 @@ pub(super) fn component_effect(files: &dyn Files, folder: &RepoPath, entry: &str
     let mut most_severe = TransformEffect::Other;
     for file in inputs {
         if let Some(Entry::File { .. }) = files.entry(file.as_str())? {
-            let bytes = read(files, &file)?;
+            let bytes = read_build_input(files, &file)?;
             most_severe = most_severe.min(keyword_effect(&likely_text(&bytes)));
         }
     }
@@ -105,7 +105,7 @@ pub(super) fn is_unrelated_patch(entry: &Value) -> bool {
 
     match (&entry["target"], &entry["patch"]) {
         (Value::Null, Value::String(text)) => {
-            yaml::documents(text).is_ok_and(|documents| documents.iter().all(is_unrelated))
+            yaml::parse_documents(text).is_ok_and(|documents| documents.iter().all(is_unrelated))
         }
         (Value::Null, _) => is_unrelated(entry),
         (target, _) => is_unrelated(target),

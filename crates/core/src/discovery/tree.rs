@@ -6,11 +6,11 @@ use super::deployment::Deployment;
 use super::graph::IncludeGraph;
 use super::owners::Owners;
 use super::plain::FolderLister;
-use super::resolve::{PathKind, Resolved, resolve};
+use super::resolve::{PathKind, ResolvedPath, resolve};
 use super::root_selection::{RootSelection, UnreadableRoots};
 use super::scan::TreeScan;
 use super::source_ignore::SourceIgnore;
-use super::{Controller, Root, Survey, incidents, kustomization, plain};
+use super::{Controller, RepoDiscovery, Root, find_incident_files, kustomization, plain};
 use crate::failure::refused;
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
@@ -18,8 +18,7 @@ use crate::model::path::RepoPath;
 use crate::suggestion::{Hint, placeholder};
 
 /// A Git tree with its cluster manifests, include graph, and Flux and Argo CD objects (owners).
-// RENAME: IndexedTree
-pub struct SurveyedTree<'a> {
+pub struct IndexedTree<'a> {
     paths: &'a [(String, Entry)],
     pub(super) scan: TreeScan<'a>,
     pub(super) graph: IncludeGraph,
@@ -29,7 +28,7 @@ pub struct SurveyedTree<'a> {
     cluster_files: BTreeSet<RepoPath>,
 }
 
-impl<'a> SurveyedTree<'a> {
+impl<'a> IndexedTree<'a> {
     /// Indexes a tree. `remotes` are the Git URLs of its repository.
     ///
     /// # Errors
@@ -59,7 +58,7 @@ impl<'a> SurveyedTree<'a> {
             deployment.folder == *folder || !self.kustomizations_built_by(deployment, &only_folder).is_empty()
         });
         // Put an owner with `forced_plain_by` first, because the error about that field names the first owner.
-        deployments.sort_by_key(|deployment| deployment.claim.fixed_by.is_none());
+        deployments.sort_by_key(|deployment| deployment.claim.forced_plain_by.is_none());
 
         let lister = FolderLister {
             scan: &self.scan,
@@ -80,13 +79,12 @@ impl<'a> SurveyedTree<'a> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    // RENAME: discover
-    pub fn survey(&self) -> anyhow::Result<Survey> {
+    pub fn discover(&self) -> anyhow::Result<RepoDiscovery> {
         let (roots, mut findings) = RootSelection::for_clusters(self, UnreadableRoots::Skip)?.finish()?;
         if roots.is_empty() || roots.iter().any(|root| root.owner.is_none()) {
             findings.extend(self.owners.findings());
         }
-        Ok(Survey { roots, findings, incidents: incidents(self.scan.files, self.paths)? })
+        Ok(RepoDiscovery { roots, findings, incidents: find_incident_files(self.scan.files, self.paths)? })
     }
 
     /// Returns every root that a controller deploys or that contains a cluster.
@@ -94,8 +92,7 @@ impl<'a> SurveyedTree<'a> {
     ///
     /// # Errors
     /// Fails when a file cannot be read.
-    // RENAME: deployed_roots
-    pub fn deployed(&self) -> anyhow::Result<Vec<Root>> {
+    pub fn deployed_roots(&self) -> anyhow::Result<Vec<Root>> {
         let mut selection = RootSelection::for_clusters(self, UnreadableRoots::Keep)?;
         let kustomizations = self.graph.nodes.keys().cloned().collect();
         for deployment in &self.owners.deployments {
@@ -114,15 +111,14 @@ impl<'a> SurveyedTree<'a> {
     ///
     /// # Errors
     /// Fails if `path` is not a folder, has two kustomization files, or has neither a kustomization nor a cluster.
-    // RENAME: root_at
-    pub fn named_root(&self, path: &RepoPath) -> anyhow::Result<Root> {
+    pub fn root_at(&self, path: &RepoPath) -> anyhow::Result<Root> {
         let files = self.scan.files;
-        let Some(Resolved { real, kind: PathKind::Folder, .. }) = resolve(files, path)? else {
+        let Some(ResolvedPath { real, kind: PathKind::Folder, .. }) = resolve(files, path)? else {
             return Err(refused(format!("no folder `{path}` in the tree"))
                 .hint(Hint::flag("--cluster", placeholder("ROOT:NAMESPACE/NAME")))
                 .into());
         };
-        let kustomization = kustomization::in_folder(files, &real)?;
+        let kustomization = kustomization::find_in_folder(files, &real)?;
         let mut root = Root::new(real, kustomization);
         for deployment in self.owners.deployments_reaching(&root.path, &BTreeSet::new()) {
             if deployment.folder == root.path && self.is_plain(deployment) {

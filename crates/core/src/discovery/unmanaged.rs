@@ -8,10 +8,10 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use super::rendering::{ResourceIndex, UNAPPLIED_PATCHES, parse_objects, read_text};
-use super::{Root, SurveyedTree, helm};
+use super::{IndexedTree, Root, helm};
 use crate::kustomize::Cache;
 use crate::kustomize::files::Entry;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::object::{Object, PXC_KIND};
 use crate::model::path::RepoPath;
 
@@ -50,7 +50,7 @@ pub struct UnmanagedCluster {
     /// The files that have its backup settings, lowest precedence first.
     pub settings_files: Vec<RepoPath>,
     /// The backup settings, as far as they can be read.
-    pub backup: Option<Backup>,
+    pub backup: Option<BackupSpec>,
     /// Descriptions of the inputs that were not evaluated and may change the settings.
     pub unread: Vec<String>,
 }
@@ -63,8 +63,7 @@ impl UnmanagedCluster {
 
     /// Returns whether the selector `[ROOT:][NAMESPACE/]NAME` may refer to this cluster.
     /// Percona's chart appends its own name to the release name, so both forms match.
-    // RENAME: matches_selector
-    pub fn is_named(&self, text: &str) -> bool {
+    pub fn matches_selector(&self, text: &str) -> bool {
         let Some(name) = &self.name else { return false };
         let wanted = format!("/{}", text.rsplit(':').next().unwrap_or(text));
         [format!("/{name}"), format!("/{name}-{}", helm::CHART)].iter().any(|name| name.ends_with(&wanted))
@@ -73,7 +72,7 @@ impl UnmanagedCluster {
     fn from_object(object: &Object, origin: ClusterOrigin, file: &RepoPath) -> Self {
         Self {
             name: Some(qualified_name(object.id.namespace.as_deref(), &object.id.name)),
-            backup: Backup::read(&object.value["spec"]["backup"]).ok(),
+            backup: BackupSpec::from_value(&object.value["spec"]["backup"]).ok(),
             ..Self::new(origin, file)
         }
     }
@@ -110,7 +109,7 @@ pub(super) fn qualified_name(namespace: Option<&str>, name: &str) -> String {
     namespace.map_or_else(|| name.to_owned(), |namespace| format!("{namespace}/{name}"))
 }
 
-impl SurveyedTree<'_> {
+impl IndexedTree<'_> {
     /// Returns the clusters outside `roots`.
     pub(super) fn unmanaged_clusters(&self, roots: &[&Root]) -> anyhow::Result<Vec<UnmanagedCluster>> {
         let in_roots: BTreeSet<&RepoPath> =
@@ -187,7 +186,7 @@ impl SurveyedTree<'_> {
             let rendered = index.render(self.scan.files, &index.deployment_input(deployment), &cache)?;
             for Object { mut value, .. } in rendered.objects.into_iter().filter(Object::is_cluster) {
                 if let Some(substitution) = &owner.substitutes {
-                    substitution.fill(&mut value);
+                    substitution.apply(&mut value);
                 }
                 let mut cluster = UnmanagedCluster::from_object(&Object::new(value), origin.clone(), &owner.file);
                 cluster.settings_files.extend(files.iter().cloned());

@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::Owner;
 use super::config_objects::{ConfigObjects, ConfigReference};
 use crate::model::path::RepoPath;
-use crate::model::substitution::one_line;
+use crate::model::substitution::remove_newlines;
 
 /// Resolves `substituteFrom` in order: a later object overrides an earlier one, and `substitute` overrides all.
 pub(super) fn resolve_variables(
@@ -19,7 +19,7 @@ pub(super) fn resolve_variables(
     let namespace = owner.manifest["metadata"]["namespace"].as_str();
     let inline = std::mem::take(&mut substitution.variables);
 
-    for source in std::mem::take(&mut substitution.from) {
+    for source in std::mem::take(&mut substitution.sources) {
         let (kind, name) = source.split_once('/').unwrap_or_default();
         let reference = ConfigReference { kind, name, namespace, file: &owner.file, entry_point };
         let object = objects.find(&reference)?.map(|(_, object)| object);
@@ -27,14 +27,14 @@ pub(super) fn resolve_variables(
         let data = data.filter_map(Value::as_object).flatten();
 
         if object.is_some_and(|object| object.id.kind == "ConfigMap" && object.value.get("sops").is_none()) {
-            let variables = data.filter_map(|(name, value)| Some((name.clone(), one_line(value.as_str()?))));
+            let variables = data.filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))));
             substitution.variables.extend(variables);
         } else {
             // The source is secret, encrypted or missing. Its keys override earlier values with unknown ones.
             for (name, _) in data {
                 substitution.variables.remove(name);
             }
-            substitution.from.push(source);
+            substitution.sources.push(source);
         }
     }
 

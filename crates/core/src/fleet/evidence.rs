@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 
 use super::ServerFacts;
 use crate::discovery::{Controller, Owner, Root};
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
-use crate::model::live::Reading;
+use crate::model::live::ReadResult;
 use crate::model::object::Object;
-use crate::preview::is_elsewhere;
+use crate::preview::is_different_owner;
 
 /// The properties in Git that can distinguish two clusters with the same name.
 #[derive(Debug, Default)]
@@ -69,11 +69,11 @@ impl<'a> IdentityEvidence<'a> {
 
     fn ownership_by(&self, owner: &Owner) -> Ownership {
         let id = Object::new(owner.manifest.clone()).id;
-        let live_owner = self.facts.controllers.get(&id).and_then(Reading::found);
+        let live_owner = self.facts.controllers.get(&id).and_then(ReadResult::found);
 
         // Sites often use one name for their controller objects, so a matching name alone confirms nothing.
         match (self.tracked_by(owner.controller), live_owner) {
-            (_, Some(live)) if is_elsewhere(&owner.manifest, live) => Ownership::Refuted,
+            (_, Some(live)) if is_different_owner(&owner.manifest, live) => Ownership::Refuted,
             (Some(name), _) if name != id.name => Ownership::Refuted,
             (Some(_), Some(_)) => Ownership::Confirmed,
             _ => Ownership::Unknown,
@@ -95,6 +95,6 @@ impl<'a> IdentityEvidence<'a> {
 }
 
 /// Returns `ENDPOINT/BUCKET/PREFIX` of each storage, except those with an unresolved Flux variable.
-fn locations(backup: &Backup) -> BTreeSet<String> {
+fn locations(backup: &BackupSpec) -> BTreeSet<String> {
     backup.storages.values().filter_map(Storage::resolved_location).collect()
 }

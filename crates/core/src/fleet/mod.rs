@@ -13,7 +13,7 @@ use crate::discovery::Root;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::config::Config;
-use crate::model::live::Reading;
+use crate::model::live::ReadResult;
 use crate::model::object::{Object, ObjectId};
 use crate::model::observed::ClusterState;
 use crate::suggestion::Hint;
@@ -36,13 +36,12 @@ pub struct ServerFacts<'a> {
     pub context: Option<&'a str>,
     pub cluster: &'a ClusterState,
     /// The objects named by [`Fleet::controller_objects`].
-    pub controllers: &'a BTreeMap<ObjectId, Reading>,
+    pub controllers: &'a BTreeMap<ObjectId, ReadResult>,
 }
 
 /// The reason why a live object does not count for a cluster of the repository.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: IdentityMismatch
-pub enum Mismatch {
+pub enum IdentityMismatch {
     /// `leeward.yaml` gives the cluster this other context.
     OtherContext(String),
     /// The live object is this other cluster of the repository.
@@ -53,7 +52,7 @@ pub enum Mismatch {
     OtherStorages,
 }
 
-impl Mismatch {
+impl IdentityMismatch {
     /// Returns whether the live object is known to be a different cluster.
     pub fn is_certain(&self) -> bool {
         matches!(self, Self::OtherContext(_) | Self::OtherCluster(_))
@@ -61,7 +60,7 @@ impl Mismatch {
 
     /// Returns the refusal to use `server` for the cluster `id`.
     pub fn to_failure(&self, id: &ClusterId, server: &str) -> Failure {
-        let name = id.short();
+        let name = id.namespaced_name();
         let message = match self {
             Self::OtherContext(context) => {
                 let message = format!("leeward.yaml says that `{id}` runs in context `{context}`, not in {server}");
@@ -132,9 +131,9 @@ impl Fleet {
     }
 
     /// Checks that `leeward.yaml` does not give the cluster a context other than `context`.
-    pub fn check_context(&self, id: &ClusterId, context: Option<&str>) -> Result<(), Mismatch> {
+    pub fn check_context(&self, id: &ClusterId, context: Option<&str>) -> Result<(), IdentityMismatch> {
         match self.config.conflicting_context(id, context) {
-            Some(configured) => Err(Mismatch::OtherContext(configured.to_owned())),
+            Some(configured) => Err(IdentityMismatch::OtherContext(configured.to_owned())),
             None => Ok(()),
         }
     }
@@ -142,7 +141,7 @@ impl Fleet {
     /// Checks that a live object with the cluster's namespace and name is that cluster.
     ///
     /// Evidence from the live object outranks a configured context, which may be a mistake.
-    pub fn check_identity(&self, id: &ClusterId, facts: ServerFacts<'_>) -> Result<(), Mismatch> {
+    pub fn check_identity(&self, id: &ClusterId, facts: ServerFacts<'_>) -> Result<(), IdentityMismatch> {
         self.check_context(id, facts.context)?;
 
         let unbuilt = ClusterFingerprint::default();
@@ -160,7 +159,7 @@ impl Fleet {
 
             let is_other_configured = is_configured_here(other_id);
             if preference.is_lt() || (is_other_configured && !is_configured) {
-                return Err(Mismatch::OtherCluster(other_id.clone()));
+                return Err(IdentityMismatch::OtherCluster(other_id.clone()));
             }
 
             let is_other_elsewhere = self.check_context(other_id, facts.context).is_err();
@@ -169,7 +168,7 @@ impl Fleet {
             }
         }
         if let Some(other) = ambiguous {
-            return Err(Mismatch::Ambiguous(other.clone()));
+            return Err(IdentityMismatch::Ambiguous(other.clone()));
         }
 
         if !self.is_incomplete
@@ -179,7 +178,7 @@ impl Fleet {
         {
             Ok(())
         } else {
-            Err(Mismatch::OtherStorages)
+            Err(IdentityMismatch::OtherStorages)
         }
     }
 

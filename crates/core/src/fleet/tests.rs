@@ -21,15 +21,15 @@ fn fleet(clusters_config: &str, roots: &[(&str, &[&str])]) -> Fleet {
     let mut fleet = Fleet::new(Config::parse(&format!("version: 1\nclusters: {clusters_config}\n")).unwrap());
     for (path, buckets) in roots {
         let root = Root { path: RepoPath::parse(path).unwrap(), ..Root::default() };
-        let cluster = Cluster::read(&root.path, &Object::new(manifest(buckets)), None).unwrap().unwrap();
+        let cluster = Cluster::from_object(&root.path, &Object::new(manifest(buckets)), None).unwrap().unwrap();
         fleet.add_root(&root, &[cluster]);
     }
     fleet
 }
 
 /// Checks whether the object in context `here` is `eu:shop/db`.
-fn check_eu(fleet: &Fleet, live_buckets: &[&str]) -> Result<(), Mismatch> {
-    let cluster = ClusterState::read(&manifest(live_buckets));
+fn check_eu(fleet: &Fleet, live_buckets: &[&str]) -> Result<(), IdentityMismatch> {
+    let cluster = ClusterState::from_value(&manifest(live_buckets));
     let facts = ServerFacts { context: Some("here"), cluster: &cluster, controllers: &BTreeMap::new() };
     fleet.check_identity(&id("eu"), facts)
 }
@@ -39,9 +39,9 @@ fn a_distinctive_location_identifies_a_cluster() {
     let fleet = fleet("{}", &[("eu", &["old", "eu"]), ("us", &["old", "us"])]);
 
     assert_eq!(check_eu(&fleet, &["old", "eu"]), Ok(()));
-    assert_eq!(check_eu(&fleet, &["old", "us"]), Err(Mismatch::OtherCluster(id("us"))));
-    assert_eq!(check_eu(&fleet, &["old"]), Err(Mismatch::Ambiguous(id("us"))));
-    assert_eq!(check_eu(&fleet, &["eu", "us"]), Err(Mismatch::Ambiguous(id("us"))));
+    assert_eq!(check_eu(&fleet, &["old", "us"]), Err(IdentityMismatch::OtherCluster(id("us"))));
+    assert_eq!(check_eu(&fleet, &["old"]), Err(IdentityMismatch::Ambiguous(id("us"))));
+    assert_eq!(check_eu(&fleet, &["eu", "us"]), Err(IdentityMismatch::Ambiguous(id("us"))));
 }
 
 #[test]
@@ -49,10 +49,10 @@ fn contexts_tell_identical_clusters_apart() {
     let cases = [
         ("{'eu:db': {context: here}}", Ok(())),
         ("{'us:db': {context: there}}", Ok(())),
-        ("{'eu:db': {context: there}}", Err(Mismatch::OtherContext("there".into()))),
-        ("{'us:db': {context: here}}", Err(Mismatch::OtherCluster(id("us")))),
-        ("{db: {context: here}}", Err(Mismatch::Ambiguous(id("us")))),
-        ("{db: {context: there}, 'eu:db': {binlogsEmpty: true}}", Err(Mismatch::OtherContext("there".into()))),
+        ("{'eu:db': {context: there}}", Err(IdentityMismatch::OtherContext("there".into()))),
+        ("{'us:db': {context: here}}", Err(IdentityMismatch::OtherCluster(id("us")))),
+        ("{db: {context: here}}", Err(IdentityMismatch::Ambiguous(id("us")))),
+        ("{db: {context: there}, 'eu:db': {binlogsEmpty: true}}", Err(IdentityMismatch::OtherContext("there".into()))),
     ];
 
     for (config, expected) in cases {
@@ -65,7 +65,7 @@ fn contexts_tell_identical_clusters_apart() {
 fn swapped_contexts_are_detected() {
     let fleet = fleet("{'eu:db': {context: here}, 'us:db': {context: there}}", &[("eu", &["eu"]), ("us", &["us"])]);
 
-    assert_eq!(check_eu(&fleet, &["us"]), Err(Mismatch::OtherCluster(id("us"))));
+    assert_eq!(check_eu(&fleet, &["us"]), Err(IdentityMismatch::OtherCluster(id("us"))));
 }
 
 #[test]
@@ -74,6 +74,6 @@ fn a_cluster_that_may_come_from_an_unbuildable_root_does_not_count() {
     assert_eq!(check_eu(&fleet, &["old"]), Ok(()));
 
     fleet.mark_incomplete();
-    assert_eq!(check_eu(&fleet, &["old"]), Err(Mismatch::OtherStorages));
+    assert_eq!(check_eu(&fleet, &["old"]), Err(IdentityMismatch::OtherStorages));
     assert_eq!(check_eu(&fleet, &["old", "eu"]), Ok(()));
 }

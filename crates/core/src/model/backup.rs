@@ -7,18 +7,17 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::location::{authority_of, endpoint_in};
+use super::location::{canonical_endpoint, canonical_endpoint_in_region};
 use crate::failure::{Failure, refused};
 
 /// A parsed `spec.backup`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-// RENAME: BackupSpec
-pub struct Backup {
+pub struct BackupSpec {
     /// The raw block.
     pub value: Value,
     pub storages: BTreeMap<String, Storage>,
     pub schedules: Vec<Schedule>,
-    pub pitr: Pitr,
+    pub pitr: PitrSpec,
 }
 
 /// An entry of `storages`.
@@ -42,8 +41,7 @@ pub struct Schedule {
 
 /// The `pitr` block. A missing block means that PITR is off.
 #[derive(Debug, Clone, PartialEq, Serialize, Default)]
-// RENAME: PitrSpec
-pub struct Pitr {
+pub struct PitrSpec {
     /// Whether binlogs are collected.
     pub enabled: bool,
     /// The storage that receives the binlogs.
@@ -51,10 +49,9 @@ pub struct Pitr {
     pub value: Value,
 }
 
-impl Backup {
+impl BackupSpec {
     /// Parses `spec.backup`. Fails if a field has a type that the CRD rejects.
-    // RENAME: from_value
-    pub fn read(value: &Value) -> Result<Self, Failure> {
+    pub fn from_value(value: &Value) -> Result<Self, Failure> {
         Ok(Self {
             value: value.clone(),
             storages: parse_storages(value)?,
@@ -75,12 +72,11 @@ impl Backup {
 
     /// Returns whether a schedule or the binlog collector writes to `storage`.
     pub fn uses(&self, storage: &str) -> bool {
-        self.schedules_on(storage).next().is_some() || self.pitr_on() == Some(storage)
+        self.schedules_on(storage).next().is_some() || self.active_pitr_storage() == Some(storage)
     }
 
     /// Returns the storage for binlogs if PITR is enabled.
-    // RENAME: active_pitr_storage
-    pub fn pitr_on(&self) -> Option<&str> {
+    pub fn active_pitr_storage(&self) -> Option<&str> {
         if self.pitr.enabled { self.pitr.storage.as_deref() } else { None }
     }
 
@@ -93,8 +89,7 @@ impl Backup {
 impl Schedule {
     /// Returns the number of successful backups to keep (`None` for all), and whether pruning also deletes their data.
     /// `retention` takes precedence over the older `keep`.
-    // RENAME: retention
-    pub fn keeps(&self) -> (Option<u64>, bool) {
+    pub fn retention(&self) -> (Option<u64>, bool) {
         let retention = &self.value["retention"];
         let (count, deletes_data) = if retention.is_object() {
             let is_count = retention["type"].as_str().is_none_or(|kind| kind == "count");
@@ -107,7 +102,7 @@ impl Schedule {
     }
 }
 
-impl Pitr {
+impl PitrSpec {
     /// Returns whether PITR is enabled with `resources` that set neither a memory request nor a memory limit.
     /// This makes the operator panic, unless `resources` is empty (docs/operator.md 1).
     pub fn lacks_memory(&self) -> bool {
@@ -124,16 +119,15 @@ impl Storage {
     }
 
     /// Returns a non-empty string field of the `s3` or `azure` block.
-    // RENAME: string_field
-    pub fn text(&self, field: &str) -> Option<&str> {
+    pub fn string_field(&self, field: &str) -> Option<&str> {
         self.value.get(self.kind())?.get(field)?.as_str().filter(|text| !text.is_empty())
     }
 
     /// Returns `endpointUrl` without a path, and `bucket[/prefix]` without `s3.prefix`. With `forcePathStyle`, a path in the URL
     /// replaces `bucket` (docs/operator.md 12.24).
     pub fn url_and_bucket(&self) -> (Option<&str>, Option<&str>) {
-        let url = self.text("endpointUrl");
-        let bucket = self.text(if self.kind() == "azure" { "container" } else { "bucket" });
+        let url = self.string_field("endpointUrl");
+        let bucket = self.string_field(if self.kind() == "azure" { "container" } else { "bucket" });
         let is_path_style = self.value.pointer("/s3/forcePathStyle") == Some(&Value::Bool(true));
         let (Some(url), true) = (url, is_path_style) else { return (url, bucket) };
 
@@ -152,7 +146,7 @@ impl Storage {
     pub fn bucket_and_prefix(&self) -> (String, String) {
         let bucket_path = self.url_and_bucket().1.unwrap_or_default().trim_matches('/');
         let (bucket, inline_prefix) = bucket_path.split_once('/').unwrap_or((bucket_path, ""));
-        let parts = [inline_prefix, self.text("prefix").unwrap_or_default()].map(|part| part.trim_matches('/'));
+        let parts = [inline_prefix, self.string_field("prefix").unwrap_or_default()].map(|part| part.trim_matches('/'));
         let prefix: Vec<&str> = parts.into_iter().filter(|part| !part.is_empty()).collect();
         (bucket.to_owned(), prefix.join("/"))
     }
@@ -161,15 +155,16 @@ impl Storage {
     /// fail together.
     pub fn endpoint(&self) -> String {
         match (self.kind(), self.url_and_bucket().0) {
-            ("s3", url) => endpoint_in(url.unwrap_or("https://s3.amazonaws.com"), self.text("region")),
-            (_, Some(url)) => authority_of(url),
+            ("s3", url) => {
+                canonical_endpoint_in_region(url.unwrap_or("https://s3.amazonaws.com"), self.string_field("region"))
+            }
+            (_, Some(url)) => canonical_endpoint(url),
             (kind, None) => format!("{kind}:{}", self.name),
         }
     }
 
     /// Returns `endpoint/bucket/prefix` or `endpoint/container/prefix`, or `None` for a volume.
-    // RENAME: location
-    pub fn place(&self) -> Option<String> {
+    pub fn location(&self) -> Option<String> {
         let (bucket, prefix) = self.bucket_and_prefix();
         let slash = if prefix.is_empty() { "" } else { "/" };
         (!bucket.is_empty()).then(|| format!("{}/{bucket}{slash}{prefix}", self.endpoint()))
@@ -179,13 +174,13 @@ impl Storage {
     pub fn has_location(&self) -> bool {
         match self.kind() {
             "filesystem" => self.value.pointer("/volume/persistentVolumeClaim").is_some(),
-            _ => self.place().is_some(),
+            _ => self.location().is_some(),
         }
     }
 
     /// Returns [`Self::location`], unless it has a Flux variable whose value is not in Git.
     pub fn resolved_location(&self) -> Option<String> {
-        self.place().filter(|location| !location.contains("${"))
+        self.location().filter(|location| !location.contains("${"))
     }
 
     /// Returns whether `endpointUrl` has a variable or a template expression, so that it could be any endpoint.
@@ -194,7 +189,7 @@ impl Storage {
     }
 
     pub fn credentials_secret(&self) -> Option<&str> {
-        self.text("credentialsSecret")
+        self.string_field("credentialsSecret")
     }
 
     /// Returns whether TLS certificates are verified; the operator's default is to verify.
@@ -230,15 +225,15 @@ fn parse_schedule(index: usize, value: &Value) -> Result<Schedule, Failure> {
     })
 }
 
-fn parse_pitr(value: &Value) -> Result<Pitr, Failure> {
-    let Some(value) = non_null_field(value, "pitr") else { return Ok(Pitr::default()) };
+fn parse_pitr(value: &Value) -> Result<PitrSpec, Failure> {
+    let Some(value) = non_null_field(value, "pitr") else { return Ok(PitrSpec::default()) };
     let enabled = match value.get("enabled") {
         None | Some(Value::Null) => false,
         Some(Value::Bool(enabled)) => *enabled,
         Some(_) => return Err(refused("`pitr/enabled` of the backup block is not true or false")),
     };
     let storage = value.get("storageName").and_then(Value::as_str).filter(|name| !name.is_empty()).map(str::to_owned);
-    Ok(Pitr { enabled, storage, value: value.clone() })
+    Ok(PitrSpec { enabled, storage, value: value.clone() })
 }
 
 fn non_null_field<'a>(value: &'a Value, field: &str) -> Option<&'a Value> {
@@ -253,7 +248,7 @@ mod tests {
 
     #[test]
     fn all_spellings_of_a_storage_have_the_same_location() {
-        let location = |s3: Value| Storage { name: "a".to_owned(), value: json!({"type": "s3", "s3": s3}) }.place();
+        let location = |s3: Value| Storage { name: "a".to_owned(), value: json!({"type": "s3", "s3": s3}) }.location();
         let minio = "https://minio.a.example";
         for s3 in [
             json!({"endpointUrl": minio, "bucket": "b/c1"}),
@@ -282,7 +277,7 @@ mod tests {
             (json!({}), (None, false)),
         ] {
             let [name, cron, storage] = ["daily", "0 3 * * *", "a"].map(str::to_owned);
-            assert_eq!(Schedule { name, cron, storage, value: value.clone() }.keeps(), expected, "{value}");
+            assert_eq!(Schedule { name, cron, storage, value: value.clone() }.retention(), expected, "{value}");
         }
     }
 }

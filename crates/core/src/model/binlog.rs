@@ -32,8 +32,7 @@ pub struct BinlogExpiry {
 pub enum ExpiryFrom {
     /// The user supplied it.
     #[serde(rename = "told")]
-    // RENAME: User
-    Told,
+    User,
     /// `spec.pxc.configuration`.
     Configuration,
     /// The default of `MySQL` 8.
@@ -44,20 +43,17 @@ pub enum ExpiryFrom {
 
 impl BinlogExpiry {
     /// Returns an expiry that the user supplied. Zero means never.
-    // RENAME: from_user
-    pub fn told(seconds: u64) -> Self {
-        Self { seconds: Some(seconds).filter(|seconds| *seconds > 0), from: ExpiryFrom::Told }
+    pub fn from_user(seconds: u64) -> Self {
+        Self { seconds: Some(seconds).filter(|seconds| *seconds > 0), from: ExpiryFrom::User }
     }
 
     /// Returns the expiry in days if it is shorter than the default of `MySQL` 8.
-    // RENAME: days_if_below_default
-    pub fn short_days(&self) -> Option<u64> {
+    pub fn days_if_below_default(&self) -> Option<u64> {
         self.seconds.filter(|seconds| *seconds < DEFAULT_SECONDS).map(|seconds| seconds / SECONDS_PER_DAY)
     }
 
     /// Reads the expiry from a `PerconaXtraDBCluster`.
-    // RENAME: from_cluster
-    pub fn read(object: &Value) -> Self {
+    pub fn from_cluster(object: &Value) -> Self {
         let pxc = &object["spec"]["pxc"];
         let options = parse_server_options(pxc["configuration"].as_str().unwrap_or_default());
         let is_mysql_57 = is_mysql_57_image(pxc["image"].as_str().unwrap_or_default());
@@ -141,7 +137,7 @@ mod tests {
     fn expiry(configuration: &str) -> (Option<u64>, ExpiryFrom) {
         let image = "percona/percona-xtradb-cluster:8.0.42-33.1";
         let object = json!({"spec": {"pxc": {"image": image, "configuration": configuration}}});
-        let BinlogExpiry { seconds, from } = BinlogExpiry::read(&object);
+        let BinlogExpiry { seconds, from } = BinlogExpiry::from_cluster(&object);
         (seconds, from)
     }
 
@@ -161,7 +157,7 @@ mod tests {
         assert_eq!(expiry("[client]\nbinlog_expire_logs_seconds=5\n[mysqld]\n#binlog_expire_logs_seconds=6"), unset);
         assert_eq!(expiry("binlog_expire_logs_seconds=5"), unset);
         assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_seconds=soon\nexpire_logs_days=0"), unset);
-        assert_eq!(BinlogExpiry::read(&json!({})), BinlogExpiry { seconds: unset.0, from: unset.1 });
+        assert_eq!(BinlogExpiry::from_cluster(&json!({})), BinlogExpiry { seconds: unset.0, from: unset.1 });
     }
 
     #[test]
@@ -170,13 +166,14 @@ mod tests {
         assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_seconds=0"), never);
         assert_eq!(expiry("[mysqld]\nbinlog_expire_logs_auto_purge=off\n"), never);
         assert_eq!(expiry("[mysqld]\nskip-binlog-expire-logs-auto-purge\nbinlog_expire_logs_seconds=9"), never);
-        assert_eq!(BinlogExpiry::told(0).seconds, None);
+        assert_eq!(BinlogExpiry::from_user(0).seconds, None);
     }
 
     #[test]
     fn mysql_57_ignores_seconds_and_never_purges_by_default() {
         let expiry = |image: &str, configuration: &str| {
-            let found = BinlogExpiry::read(&json!({"spec": {"pxc": {"image": image, "configuration": configuration}}}));
+            let found =
+                BinlogExpiry::from_cluster(&json!({"spec": {"pxc": {"image": image, "configuration": configuration}}}));
             (found.seconds, found.from)
         };
         let image = "registry:5000/percona-xtradb-cluster:5.7.44-31.65";

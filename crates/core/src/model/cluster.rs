@@ -5,9 +5,9 @@ use std::fmt;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::backup::Backup;
+use super::backup::BackupSpec;
 use super::binlog::{BinlogExpiry, is_mysql_57_image};
-use super::name::object_name;
+use super::name::parse_object_name;
 use super::object::{Object, ObjectId};
 use super::path::RepoPath;
 use crate::failure::Failure;
@@ -26,8 +26,7 @@ pub struct ClusterId {
 
 impl ClusterId {
     /// Returns `namespace/name`, with `-` for an unknown namespace.
-    // RENAME: namespaced_name
-    pub fn short(&self) -> String {
+    pub fn namespaced_name(&self) -> String {
         format!("{}/{}", self.namespace.as_deref().unwrap_or("-"), self.name)
     }
 
@@ -37,8 +36,7 @@ impl ClusterId {
     }
 
     /// Returns whether `selector`, in the form `[ROOT:][NAMESPACE/]NAME`, matches this cluster.
-    // RENAME: matches_selector
-    pub fn is_named(&self, selector: &str) -> bool {
+    pub fn matches_selector(&self, selector: &str) -> bool {
         let (root, rest) = selector.split_once(':').map_or((None, selector), |(root, rest)| (Some(root), rest));
         let (namespace, name) = rest.split_once('/').map_or((None, rest), |(namespace, name)| (Some(namespace), name));
         self.name == name
@@ -49,14 +47,13 @@ impl ClusterId {
 
 impl fmt::Display for ClusterId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}:{}", self.root, self.short())
+        write!(f, "{}:{}", self.root, self.namespaced_name())
     }
 }
 
 /// The object in Git that holds a cluster's backup settings. Callers must not assume that it is the cluster object.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-// RENAME: BackupSource
-pub struct Carrier {
+pub struct BackupSource {
     pub object: ObjectId,
     /// The JSON pointer to the backup settings in the object.
     pub block: String,
@@ -67,8 +64,7 @@ pub struct Carrier {
 pub struct Cluster {
     pub id: ClusterId,
     #[serde(rename = "carrier")]
-    // RENAME: backup_source
-    pub carrier: Carrier,
+    pub backup_source: BackupSource,
     /// `spec.crVersion`.
     pub cr_version: Option<String>,
     /// The image of the init containers, if the cluster sets one.
@@ -78,40 +74,46 @@ pub struct Cluster {
     pub binlog_expiry: BinlogExpiry,
     pub is_mysql_57: bool,
     /// Empty if the cluster has no `spec.backup`.
-    pub backup: Backup,
+    pub backup: BackupSpec,
 }
 
 impl Cluster {
     /// Parses a built object, or returns `None` if it is not a cluster. Fails if its name, namespace or backup settings
     /// are invalid.
-    // RENAME: from_object
-    pub fn read(root: &RepoPath, object: &Object, default_namespace: Option<&str>) -> Result<Option<Self>, Failure> {
+    pub fn from_object(
+        root: &RepoPath,
+        object: &Object,
+        default_namespace: Option<&str>,
+    ) -> Result<Option<Self>, Failure> {
         if !object.is_cluster() {
             return Ok(None);
         }
-        object_name("PerconaXtraDBCluster", &object.id.name)?;
+        parse_object_name("PerconaXtraDBCluster", &object.id.name)?;
         if let Some(namespace) = &object.id.namespace {
-            object_name("namespace", namespace)?;
+            parse_object_name("namespace", namespace)?;
         }
-        Self::unnamed(root, object, default_namespace).map(Some)
+        Self::from_partial_object(root, object, default_namespace).map(Some)
     }
 
     /// Parses a cluster without validating its name, which can be incomplete in a partial build or before Flux has
     /// substituted variables.
-    // RENAME: from_partial_object
-    pub fn unnamed(root: &RepoPath, object: &Object, default_namespace: Option<&str>) -> Result<Self, Failure> {
+    pub fn from_partial_object(
+        root: &RepoPath,
+        object: &Object,
+        default_namespace: Option<&str>,
+    ) -> Result<Self, Failure> {
         let block = "/spec/backup";
-        let text = |pointer| object.text(pointer).filter(|text| !text.is_empty()).map(str::to_owned);
+        let text = |pointer| object.string_at(pointer).filter(|text| !text.is_empty()).map(str::to_owned);
         let namespace = object.id.namespace.as_deref().or(default_namespace).map(str::to_owned);
         Ok(Self {
             id: ClusterId { root: root.clone(), namespace, name: object.id.name.clone() },
-            carrier: Carrier { object: object.id.clone(), block: block.to_owned() },
+            backup_source: BackupSource { object: object.id.clone(), block: block.to_owned() },
             cr_version: text("/spec/crVersion"),
             init_image: text("/spec/initContainer/image").or_else(|| text("/spec/initImage")),
             is_paused: object.value.pointer("/spec/pause") == Some(&Value::Bool(true)),
-            binlog_expiry: BinlogExpiry::read(&object.value),
-            is_mysql_57: object.text("/spec/pxc/image").is_some_and(is_mysql_57_image),
-            backup: Backup::read(object.value.pointer(block).unwrap_or(&Value::Null))?,
+            binlog_expiry: BinlogExpiry::from_cluster(&object.value),
+            is_mysql_57: object.string_at("/spec/pxc/image").is_some_and(is_mysql_57_image),
+            backup: BackupSpec::from_value(object.value.pointer(block).unwrap_or(&Value::Null))?,
         })
     }
 }

@@ -8,15 +8,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::cluster::ClusterId;
-use super::name::nearest;
-use super::target_entry::{TargetEntry, WrittenAs, with_context};
+use super::name::closest_name;
+use super::target_entry::{TargetEntry, TargetSyntax, with_context};
 use super::version::Version;
 use super::yaml;
 use crate::failure::{Failure, refused};
 use crate::suggestion::SuggestedCommand;
 
-// RENAME: CONFIG_FILE_NAMES
-pub const FILES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
+pub const CONFIG_FILE_NAMES: [&str; 2] = ["leeward.yaml", "leeward.yml"];
 
 /// The file `leeward.yaml` at the top of the GitOps repository.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
@@ -58,7 +57,7 @@ impl Config {
             );
         }
         for (name, entry) in &config.targets {
-            entry.target(name, WrittenAs::Fields)?;
+            entry.to_target(name, TargetSyntax::Fields)?;
         }
         for (cluster, entry) in &config.clusters {
             entry.validate().map_err(|failure| with_context(&format!("clusters.{cluster}"), failure))?;
@@ -93,7 +92,7 @@ impl Config {
     }
 
     fn most_specific(&self, id: &ClusterId, accepts: impl Fn(&ClusterEntry) -> bool) -> Option<&ClusterEntry> {
-        let matching = self.clusters.iter().filter(|(name, entry)| accepts(entry) && id.is_named(name));
+        let matching = self.clusters.iter().filter(|(name, entry)| accepts(entry) && id.matches_selector(name));
         // A key with a root is the most specific, followed by a key with a namespace.
         let specificity =
             |(name, _): &(&String, _)| (name.contains(':'), name.rsplit(':').next().map(|name| name.contains('/')));
@@ -117,7 +116,7 @@ impl ClusterEntry {
             Version::parse(version)?;
         }
         for (name, entry) in &self.targets {
-            entry.target(name, WrittenAs::Fields)?;
+            entry.to_target(name, TargetSyntax::Fields)?;
         }
         Ok(())
     }
@@ -125,16 +124,17 @@ impl ClusterEntry {
 
 /// Adds a hint to serde's errors for a missing or invalid `version`.
 fn add_version_hint(failure: Failure) -> Failure {
-    let is_version_error = failure.fact.contains("missing field `version`") || failure.fact.starts_with("version: ");
+    let is_version_error =
+        failure.message.contains("missing field `version`") || failure.message.starts_with("version: ");
     if is_version_error { failure.hint("version: 1") } else { failure }
 }
 
 /// Adds the nearest known name to serde's "unknown field `x`, expected one of `a`, `b`".
 fn add_spelling_hint(failure: Failure) -> Failure {
-    let Some((_, rest)) = failure.fact.split_once("unknown field `") else { return failure };
+    let Some((_, rest)) = failure.message.split_once("unknown field `") else { return failure };
     let mut names = rest.split('`').step_by(2);
     let Some(unknown) = names.next() else { return failure };
-    let hint = nearest(unknown, names).map(|name| format!("{name}: …"));
+    let hint = closest_name(unknown, names).map(|name| format!("{name}: …"));
     failure.optional_hint(hint)
 }
 
@@ -149,14 +149,14 @@ mod tests {
     #[test]
     fn reads_both_types_of_target() {
         let config = Config::parse(VALID_CONFIG).unwrap();
-        assert!(matches!(config.targets["minio-b"].target("minio-b", WrittenAs::Fields).unwrap(), Target::S3(_)));
-        assert!(matches!(config.targets["nas"].target("nas", WrittenAs::Fields).unwrap(), Target::Filesystem(_)));
+        assert!(matches!(config.targets["minio-b"].to_target("minio-b", TargetSyntax::Fields).unwrap(), Target::S3(_)));
+        assert!(matches!(config.targets["nas"].to_target("nas", TargetSyntax::Fields).unwrap(), Target::Filesystem(_)));
     }
 
     #[test]
     fn an_unknown_field_is_reported_with_its_line_and_a_suggestion() {
         let failure = Config::parse("version: 1\ntargets:\n  b:\n    type: s3\n    endpont: x\n").unwrap_err();
-        assert!(failure.fact.contains("unknown field `endpont`") && failure.fact.contains("line 5"), "{failure}");
+        assert!(failure.message.contains("unknown field `endpont`") && failure.message.contains("line 5"), "{failure}");
         assert_eq!(failure.hint_text().as_deref(), Some("endpoint: …"));
     }
 
@@ -190,7 +190,7 @@ mod tests {
             ("version: 1\ntargets:\n\tb: {}\n", "line 3 has a tab"),
         ] {
             let failure = Config::parse(text).unwrap_err();
-            assert!(failure.fact.contains(expected), "{failure}");
+            assert!(failure.message.contains(expected), "{failure}");
         }
     }
 
@@ -231,8 +231,8 @@ mod tests {
         ];
         for (text, expected) in bad {
             let failure = Config::parse(text).unwrap_err();
-            assert!(failure.fact.contains(expected), "{text}: {failure}");
-            assert!(!failure.fact.contains("sesame"), "{failure}");
+            assert!(failure.message.contains(expected), "{text}: {failure}");
+            assert!(!failure.message.contains("sesame"), "{failure}");
         }
     }
 }

@@ -25,8 +25,7 @@ pub struct Finding {
     pub id: &'static str,
     pub level: Level,
     #[serde(rename = "fact")]
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     pub hint: Option<Hint>,
 }
 
@@ -36,27 +35,25 @@ impl Finding {
         self.hint.as_ref().map(Hint::to_string)
     }
 
-    // RENAME: new
-    pub fn of(id: &'static str, level: Level, message: impl Into<String>) -> Self {
-        Self { id, level, fact: message.into(), hint: None }
+    pub fn new(id: &'static str, level: Level, message: impl Into<String>) -> Self {
+        Self { id, level, message: message.into(), hint: None }
     }
 
     pub fn refuse(id: &'static str, message: impl Into<String>) -> Self {
-        Self::of(id, Level::Refuse, message)
+        Self::new(id, Level::Refuse, message)
     }
 
     pub fn warn(id: &'static str, message: impl Into<String>) -> Self {
-        Self::of(id, Level::Warn, message)
+        Self::new(id, Level::Warn, message)
     }
 
     pub fn note(id: &'static str, message: impl Into<String>) -> Self {
-        Self::of(id, Level::Note, message)
+        Self::new(id, Level::Note, message)
     }
 
     /// Returns the strings of the message and the hint, for redacting them in place.
-    // RENAME: texts_mut
-    pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        std::iter::once(&mut self.fact).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
+    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        std::iter::once(&mut self.message).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
     #[must_use]

@@ -2,7 +2,7 @@
 //!
 //! The part before an `@` is always dropped, because it can be a token.
 
-use super::percent::decoded;
+use super::percent::percent_decode;
 
 /// The address of a git repository, without user and password.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,7 +55,7 @@ impl GitAddress {
     /// Normalizes and validates the parts of an address.
     fn from_parts(scheme: &'static str, host: &str, port: Option<u16>, path: &str) -> Option<Self> {
         let path = path.split(['?', '#']).next().unwrap_or_default().trim_matches('/');
-        let path = decoded(path.strip_suffix(".git").unwrap_or(path).trim_end_matches('/'));
+        let path = percent_decode(path.strip_suffix(".git").unwrap_or(path).trim_end_matches('/'));
         let host = web_host(&host.trim_end_matches('.').to_ascii_lowercase()).to_owned();
         let is_valid_host = !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:".contains(c));
         // Forges allow no other characters in project names, and a path with an `@` could contain a password.

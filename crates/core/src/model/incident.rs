@@ -86,12 +86,12 @@ pub struct Incident {
     pub id: String,
     pub stage: Stage,
     pub action: Action,
-    pub cause: Cause,
+    pub cause: IncidentCause,
     /// An RFC 3339 time in UTC.
     pub opened_at: String,
-    pub cluster: ClusterName,
-    pub from: From,
-    pub to: To,
+    pub cluster: IncidentCluster,
+    pub from: AffectedStorages,
+    pub to: IncidentTarget,
     pub schedules: Vec<MovedSchedule>,
     pub pitr: PitrBefore,
     /// The Backup that showed that the target works. Set from stage resume on.
@@ -101,8 +101,7 @@ pub struct Incident {
 /// Why an incident was opened.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: IncidentCause
-pub struct Cause {
+pub struct IncidentCause {
     /// The diagnosed cause, or empty if there was no diagnosis.
     pub name: String,
     /// The reason that the user gave.
@@ -112,8 +111,7 @@ pub struct Cause {
 /// The cluster of an incident, as recorded when the incident was opened.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: IncidentCluster
-pub struct ClusterName {
+pub struct IncidentCluster {
     pub root: String,
     /// Empty if unknown.
     pub namespace: String,
@@ -123,7 +121,7 @@ pub struct ClusterName {
     pub cr_version: String,
 }
 
-impl ClusterName {
+impl IncidentCluster {
     /// Returns the cluster's id. The root was validated when the file was parsed.
     pub fn id(&self) -> ClusterId {
         let namespace = Some(self.namespace.clone()).filter(|namespace| !namespace.is_empty());
@@ -131,24 +129,21 @@ impl ClusterName {
     }
 
     /// Returns the value for `--cluster`. An unknown namespace is left out, since Git may have it by now.
-    // RENAME: to_selector
-    pub fn shown(&self) -> String {
+    pub fn to_selector(&self) -> String {
         let id = self.id();
         if id.namespace.is_some() { id.to_string() } else { format!("{}:{}", id.root, id.name) }
     }
 
     /// Returns whether `[ROOT:][NAMESPACE/]NAME` matches the cluster. An unknown namespace matches any.
-    // RENAME: matches_selector
-    pub fn is_named(&self, selector: &str) -> bool {
+    pub fn matches_selector(&self, selector: &str) -> bool {
         let without_root = selector.split_once(':').map_or(selector, |(_, rest)| rest);
         let mut id = self.id();
         id.namespace = id.namespace.or_else(|| Some(without_root.split_once('/')?.0.to_owned()));
-        id.is_named(selector)
+        id.matches_selector(selector)
     }
 
     /// Returns whether the incident belongs to a cluster.
-    // RENAME: matches_id
-    pub fn names(&self, id: &ClusterId) -> bool {
+    pub fn matches_id(&self, id: &ClusterId) -> bool {
         Self::matching_ids(id).contains(&self.id())
     }
 
@@ -161,7 +156,7 @@ impl ClusterName {
 
     /// Returns whether two incidents belong to one cluster, even if it was upgraded or got a namespace between them.
     pub fn is_same_cluster(&self, other: &Self) -> bool {
-        self.names(&other.id()) || other.names(&self.id())
+        self.matches_id(&other.id()) || other.matches_id(&self.id())
     }
 
     /// Returns a key that all incidents of a cluster share. Clusters in different namespaces can share it too.
@@ -173,8 +168,7 @@ impl ClusterName {
 /// The storages that the incident affects.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: AffectedStorages
-pub struct From {
+pub struct AffectedStorages {
     pub storages: Vec<String>,
     /// Their endpoint, `host:port`.
     pub endpoint: String,
@@ -183,8 +177,7 @@ pub struct From {
 /// The new destination of backups.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: IncidentTarget
-pub struct To {
+pub struct IncidentTarget {
     /// The name of the target or, for a key rotation, of the new Secret.
     pub target: String,
     /// The storages that schedules write to.
@@ -199,18 +192,14 @@ pub struct To {
 pub struct MovedSchedule {
     /// The name before any incident.
     #[serde(rename = "was")]
-    // RENAME: original_name
-    pub was: String,
+    pub original_name: String,
     #[serde(rename = "now")]
-    // RENAME: new_name
-    pub now: String,
+    pub new_name: String,
     #[serde(rename = "storage_was")]
-    // RENAME: original_storage
-    pub storage_was: String,
+    pub original_storage: String,
     /// The original `retention` block, or the number in the older `keep` field. Null if there was neither.
     #[serde(rename = "retention_was")]
-    // RENAME: original_retention
-    pub retention_was: Value,
+    pub original_retention: Value,
 }
 
 /// Point-in-time recovery before the incident.
@@ -220,8 +209,7 @@ pub struct PitrBefore {
     pub was_enabled: bool,
     /// Empty if `storageName` was unset.
     #[serde(rename = "storage_was")]
-    // RENAME: original_storage
-    pub storage_was: String,
+    pub original_storage: String,
 }
 
 /// An incident and its location in a Git tree.
@@ -234,8 +222,7 @@ pub struct FoundIncident {
 
 impl FoundIncident {
     /// Returns the two kustomization entries that can activate the overlay: its folder, or only its patch.
-    // RENAME: activation_entries
-    pub fn items(&self) -> [String; 2] {
+    pub fn activation_entries(&self) -> [String; 2] {
         let root = self.incident.cluster.root.as_str();
         let relative_folder =
             self.folder.as_str().strip_prefix(root).unwrap_or_default().trim_start_matches('/').to_owned();
@@ -247,10 +234,9 @@ impl FoundIncident {
 impl Incident {
     /// Returns whether this is a later incident of the same cluster that took over the storages in use after `earlier`.
     /// If `earlier` is a move that has not switched its schedules yet, its original storages count too.
-    // RENAME: supersedes
-    pub fn moved_on_from(&self, earlier: &Self) -> bool {
+    pub fn supersedes(&self, earlier: &Self) -> bool {
         let is_pending_move = earlier.action == Action::Move && !earlier.has_moved();
-        let earlier_storages = earlier.homes();
+        let earlier_storages = earlier.destination_storages();
         let was_in_use =
             |storage| earlier_storages.contains(storage) || is_pending_move && earlier.from.storages.contains(storage);
         self.cluster.is_same_cluster(&earlier.cluster)
@@ -261,8 +247,7 @@ impl Incident {
     }
 
     /// Returns whether this incident affects a storage that `earlier` sent backups or binlogs to.
-    // RENAME: affects_target_of
-    pub fn starts_at(&self, earlier: &Self) -> bool {
+    pub fn affects_target_of(&self, earlier: &Self) -> bool {
         let to = &earlier.to;
         self.from.storages.iter().any(|storage| to.storages.contains(storage) || to.binlogs == *storage)
     }
@@ -288,15 +273,13 @@ impl Incident {
     }
 
     /// Returns the storages that the schedules wrote to before the incident.
-    // RENAME: original_storages
-    pub fn old_homes(&self) -> Vec<String> {
-        let storages: BTreeSet<&String> = self.schedules.iter().map(|moved| &moved.storage_was).collect();
+    pub fn original_storages(&self) -> Vec<String> {
+        let storages: BTreeSet<&String> = self.schedules.iter().map(|moved| &moved.original_storage).collect();
         if storages.is_empty() { self.from.storages.clone() } else { storages.into_iter().cloned().collect() }
     }
 
     /// Returns the storages that the schedules write to now, or will write to once they move.
-    // RENAME: destination_storages
-    pub fn homes(&self) -> Vec<String> {
-        if self.stage == Stage::Failback { self.old_homes() } else { self.to.storages.clone() }
+    pub fn destination_storages(&self) -> Vec<String> {
+        if self.stage == Stage::Failback { self.original_storages() } else { self.to.storages.clone() }
     }
 }

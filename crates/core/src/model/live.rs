@@ -13,17 +13,16 @@ use crate::suggestion::Hint;
 
 /// The result of reading one object.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: ReadResult
-pub enum Reading {
+pub enum ReadResult {
     /// The object, with `metadata.managedFields` if they were requested.
     Found(Value),
     /// The API server reported that the object does not exist.
     Absent(Absence),
     /// The read failed or was not attempted.
-    Unread(Trouble),
+    Unread(RequestError),
 }
 
-impl Reading {
+impl ReadResult {
     /// Returns the object if it was found. Use this only where absence and failure can be treated alike.
     pub fn found(&self) -> Option<&Value> {
         match self {
@@ -47,8 +46,7 @@ pub enum Absence {
 
 /// Whether a kind is namespaced or cluster-scoped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ResourceScope
-pub enum Scope {
+pub enum ResourceScope {
     Namespaced,
     Cluster,
 }
@@ -56,30 +54,27 @@ pub enum Scope {
 /// A request that failed, or another reason why a result is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: RequestError
-pub struct Trouble {
-    pub reason: Reason,
+pub struct RequestError {
+    pub reason: ErrorReason,
     /// The message, in lower case, with names in backticks and without secrets.
     #[serde(rename = "fact")]
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     pub hint: Option<Hint>,
 }
 
-impl Trouble {
+impl RequestError {
     /// Returns the hint as it is printed.
     pub fn hint_text(&self) -> Option<String> {
         self.hint.as_ref().map(Hint::to_string)
     }
 
-    pub fn new(reason: Reason, message: impl Into<String>) -> Self {
-        Self { reason, fact: message.into(), hint: None }
+    pub fn new(reason: ErrorReason, message: impl Into<String>) -> Self {
+        Self { reason, message: message.into(), hint: None }
     }
 
     /// Returns the strings of the message and the hint, for redacting them in place.
-    // RENAME: texts_mut
-    pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
-        std::iter::once(&mut self.fact).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
+    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
+        std::iter::once(&mut self.message).chain(self.hint.iter_mut().flat_map(Hint::texts_mut))
     }
 
     #[must_use]
@@ -102,8 +97,7 @@ impl Trouble {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Reason")]
-// RENAME: ErrorReason
-pub enum Reason {
+pub enum ErrorReason {
     /// 403: the role lacks a verb.
     Forbidden,
     /// 401: the token is missing, wrong or expired.
@@ -128,7 +122,7 @@ pub enum Reason {
     Undecided,
 }
 
-impl Reason {
+impl ErrorReason {
     /// Returns whether a required request failed, which makes the command fail.
     pub fn is_failure(self) -> bool {
         !matches!(self, Self::NotAsked | Self::NotModelled | Self::Undecided)
@@ -137,39 +131,35 @@ impl Reason {
 
 /// The live data that a preview is computed from.
 #[derive(Debug, Clone, Default, PartialEq)]
-// RENAME: LiveData
-pub struct Live {
+pub struct LiveData {
     /// The objects, by the id that they have in Git.
-    pub objects: BTreeMap<ObjectId, Reading>,
+    pub objects: BTreeMap<ObjectId, ReadResult>,
     /// The responses to the server-side dry runs that were requested.
-    pub dry_runs: BTreeMap<ObjectId, Result<Value, Trouble>>,
+    pub dry_runs: BTreeMap<ObjectId, Result<Value, RequestError>>,
     /// OpenAPI v3 documents by `group/version` (`v1` for the core group), as `/openapi/v3` serves them.
     pub documents: BTreeMap<String, Value>,
 }
 
 /// The namespaces to search for an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: NamespaceSearch
-pub enum Within {
+pub enum NamespaceSearch {
     /// Only the namespace of the id. An id without one matches only objects without one.
-    // RENAME: Exact
-    Its,
+    Exact,
     Any,
 }
 
-impl Live {
+impl LiveData {
     /// Returns the results for an object under all API versions, sorted by id.
-    // RENAME: find_in_any_version
-    pub fn any_version(&self, id: &ObjectId, search: Within) -> Vec<(&ObjectId, &Reading)> {
+    pub fn find_in_any_version(&self, id: &ObjectId, search: NamespaceSearch) -> Vec<(&ObjectId, &ReadResult)> {
         // Ids sort by group, kind, namespace, name and version, so the candidates are a contiguous range.
         let mut first = ObjectId { version: String::new(), ..id.clone() };
-        if search == Within::Any {
+        if search == NamespaceSearch::Any {
             first.namespace = None;
             first.name.clear();
         }
         let is_in_range = |other: &ObjectId| match search {
-            Within::Its => other.key() == id.key(),
-            Within::Any => (&other.group, &other.kind) == (&id.group, &id.kind),
+            NamespaceSearch::Exact => other.key() == id.key(),
+            NamespaceSearch::Any => (&other.group, &other.kind) == (&id.group, &id.kind),
         };
         let candidates = self.objects.range(first..).take_while(|(other, _)| is_in_range(other));
         candidates.filter(|(other, _)| other.name == id.name).collect()
@@ -198,17 +188,17 @@ mod tests {
         ];
         let other_kind = ObjectId { kind: "L".to_owned(), ..ids[1].clone() };
         let other_group = ObjectId { group: "h".to_owned(), ..ids[1].clone() };
-        let absent = |id: ObjectId| (id, Reading::Absent(Absence::Object));
+        let absent = |id: ObjectId| (id, ReadResult::Absent(Absence::Object));
         let objects = ids.iter().cloned().chain([other_kind, other_group]).map(absent).collect();
-        let live = Live { objects, ..Live::default() };
+        let live = LiveData { objects, ..LiveData::default() };
         let found = |id: &ObjectId, search| {
-            live.any_version(id, search).into_iter().map(|(id, _)| id.clone()).collect::<Vec<_>>()
+            live.find_in_any_version(id, search).into_iter().map(|(id, _)| id.clone()).collect::<Vec<_>>()
         };
-        assert_eq!(found(&id("v2", Some("a"), "x"), Within::Its), [ids[1].clone(), ids[4].clone()]);
+        assert_eq!(found(&id("v2", Some("a"), "x"), NamespaceSearch::Exact), [ids[1].clone(), ids[4].clone()]);
         let everywhere = [&ids[0], &ids[1], &ids[4], &ids[2]].map(Clone::clone);
-        assert_eq!(found(&id("v2", Some("c"), "x"), Within::Any), everywhere);
-        assert_eq!(found(&id("v2", None, "x"), Within::Its), [ids[0].clone()]);
-        assert_eq!(found(&id("v1", Some("c"), "x"), Within::Its), []);
-        assert_eq!(found(&ObjectId { group: "i".to_owned(), ..ids[0].clone() }, Within::Any), []);
+        assert_eq!(found(&id("v2", Some("c"), "x"), NamespaceSearch::Any), everywhere);
+        assert_eq!(found(&id("v2", None, "x"), NamespaceSearch::Exact), [ids[0].clone()]);
+        assert_eq!(found(&id("v1", Some("c"), "x"), NamespaceSearch::Exact), []);
+        assert_eq!(found(&ObjectId { group: "i".to_owned(), ..ids[0].clone() }, NamespaceSearch::Any), []);
     }
 }

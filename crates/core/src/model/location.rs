@@ -16,8 +16,7 @@ pub struct Endpoint {
 
 /// The reason why a URL is not a safe `endpointUrl` (docs/operator.md 4, 12.24).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-// RENAME: EndpointError
-pub enum EndpointFault {
+pub enum EndpointError {
     #[error("has no scheme: the operator would use plain http")]
     NoScheme,
     #[error("has a scheme that is neither https nor http")]
@@ -32,20 +31,20 @@ pub enum EndpointFault {
 
 impl Endpoint {
     /// Parses `https://host[:port]` and drops one trailing slash.
-    pub fn parse(text: &str) -> Result<Self, EndpointFault> {
-        let (scheme, rest) = text.split_once("://").ok_or(EndpointFault::NoScheme)?;
+    pub fn parse(text: &str) -> Result<Self, EndpointError> {
+        let (scheme, rest) = text.split_once("://").ok_or(EndpointError::NoScheme)?;
         let rest = rest.strip_suffix('/').unwrap_or(rest);
         if rest.contains('@') {
-            return Err(EndpointFault::UserInfo);
+            return Err(EndpointError::UserInfo);
         }
         if rest.contains(['/', '?', '#']) {
-            return Err(EndpointFault::Path);
+            return Err(EndpointError::Path);
         }
         let scheme = scheme.to_ascii_lowercase();
         if default_port(&scheme).is_none() {
-            return Err(EndpointFault::Scheme);
+            return Err(EndpointError::Scheme);
         }
-        let authority = normalize_authority(&scheme, rest).ok_or(EndpointFault::Host)?;
+        let authority = normalize_authority(&scheme, rest).ok_or(EndpointError::Host)?;
         Ok(Self { url: format!("{scheme}://{rest}"), authority })
     }
 
@@ -85,25 +84,22 @@ fn normalize_authority(scheme: &str, rest: &str) -> Option<String> {
 }
 
 /// Returns the canonical `host:port` of a URL for a client that has no region.
-// RENAME: canonical_endpoint
-pub fn authority_of(url: &str) -> String {
-    endpoint_in(url, None)
+pub fn canonical_endpoint(url: &str) -> String {
+    canonical_endpoint_in_region(url, None)
 }
 
 /// Returns the canonical `host:port` of a URL. The client's `region` only matters for global AWS endpoints.
-// RENAME: canonical_endpoint_in_region
-pub fn endpoint_in(url: &str, region: Option<&str>) -> String {
+pub fn canonical_endpoint_in_region(url: &str, region: Option<&str>) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or(("http", url));
     let rest = rest.split(['/', '?', '#']).next().unwrap_or_default();
     let rest = rest.rsplit('@').next().unwrap_or_default();
     let authority =
         normalize_authority(&scheme.to_ascii_lowercase(), rest).unwrap_or_else(|| rest.to_ascii_lowercase());
-    amazon(&authority, region).unwrap_or(authority)
+    canonical_aws_endpoint(&authority, region).unwrap_or(authority)
 }
 
 /// Maps an alias of an Amazon S3 endpoint to `s3.REGION.amazonaws.com:443`. Global endpoints use the client's `region`.
-// RENAME: canonical_aws_endpoint
-pub(crate) fn amazon(authority: &str, region: Option<&str>) -> Option<String> {
+pub(crate) fn canonical_aws_endpoint(authority: &str, region: Option<&str>) -> Option<String> {
     let (host, _) = authority.rsplit_once(':')?;
     let (name, domain_suffix) = host.split_once(".amazonaws.com")?;
     let name = name.replace(".dualstack", "");
@@ -118,16 +114,14 @@ pub(crate) fn amazon(authority: &str, region: Option<&str>) -> Option<String> {
 }
 
 /// Returns the region in the host name of an Amazon S3 URL.
-// RENAME: region_from_url
-pub fn region_in(url: &str) -> Option<String> {
-    let endpoint = endpoint_in(url, Some(""));
+pub fn region_from_url(url: &str) -> Option<String> {
+    let endpoint = canonical_endpoint_in_region(url, Some(""));
     let region = endpoint.strip_prefix("s3.")?.split_once(".amazonaws.com")?.0;
     Some(region.to_owned()).filter(|region| !region.is_empty())
 }
 
 /// Replaces the user and password of a URL by `***`.
-// RENAME: mask_user_info
-pub fn shown_url(url: &str) -> String {
+pub fn mask_user_info(url: &str) -> String {
     match (url.split_once("://"), url.rsplit_once('@')) {
         (Some((scheme, _)), Some((_, rest))) => format!("{scheme}://***@{rest}"),
         (None, Some((_, rest))) => format!("***@{rest}"),
@@ -147,12 +141,12 @@ mod tests {
         assert_eq!(Endpoint::parse("https://s3").unwrap().authority(), "s3:443");
         assert_eq!(Endpoint::parse("http://[::1]:9000").unwrap().authority(), "[::1]:9000");
         assert_eq!(Endpoint::parse("https://s3.a.example.").unwrap().authority(), "s3.a.example:443");
-        assert_eq!(Endpoint::parse("https://."), Err(EndpointFault::Host));
-        assert_eq!(authority_of("http://minio.ns.svc.Cluster.local.:9000"), "minio.ns.svc:9000");
-        assert_eq!(authority_of("http://minio.ns.svc:9000"), "minio.ns.svc:9000");
-        assert_eq!(authority_of("http://minio.ns:9000"), "minio.ns:9000");
-        assert_eq!(authority_of("minio.a.example:9000/bucket"), "minio.a.example:9000");
-        assert_eq!(authority_of("https://minio.a.example"), "minio.a.example:443");
+        assert_eq!(Endpoint::parse("https://."), Err(EndpointError::Host));
+        assert_eq!(canonical_endpoint("http://minio.ns.svc.Cluster.local.:9000"), "minio.ns.svc:9000");
+        assert_eq!(canonical_endpoint("http://minio.ns.svc:9000"), "minio.ns.svc:9000");
+        assert_eq!(canonical_endpoint("http://minio.ns:9000"), "minio.ns:9000");
+        assert_eq!(canonical_endpoint("minio.a.example:9000/bucket"), "minio.a.example:9000");
+        assert_eq!(canonical_endpoint("https://minio.a.example"), "minio.a.example:443");
     }
 
     #[test]
@@ -166,34 +160,34 @@ mod tests {
             "s3-accelerate.dualstack.amazonaws.com",
         ];
         for url in names {
-            assert_eq!(endpoint_in(url, Some("eu-west-1")), "s3.eu-west-1.amazonaws.com:443", "{url}");
+            assert_eq!(canonical_endpoint_in_region(url, Some("eu-west-1")), "s3.eu-west-1.amazonaws.com:443", "{url}");
         }
         for url in ["https://s3.amazonaws.com", "https://s3-external-1.amazonaws.com"] {
-            assert_eq!(authority_of(url), "s3.us-east-1.amazonaws.com:443", "{url}");
+            assert_eq!(canonical_endpoint(url), "s3.us-east-1.amazonaws.com:443", "{url}");
         }
-        assert_eq!(authority_of("https://s3.cn-north-1.amazonaws.com.cn"), "s3.cn-north-1.amazonaws.com.cn:443");
+        assert_eq!(canonical_endpoint("https://s3.cn-north-1.amazonaws.com.cn"), "s3.cn-north-1.amazonaws.com.cn:443");
         for other in ["pxc.s3.amazonaws.com:443", "sqs.eu-west-1.amazonaws.com:443", "s3.amazonaws.example:443"] {
-            assert_eq!(authority_of(&format!("https://{other}")), other);
+            assert_eq!(canonical_endpoint(&format!("https://{other}")), other);
         }
     }
 
     #[test]
     fn only_regional_aws_hosts_have_a_region() {
-        assert_eq!(region_in("https://s3.eu-west-1.amazonaws.com").as_deref(), Some("eu-west-1"));
+        assert_eq!(region_from_url("https://s3.eu-west-1.amazonaws.com").as_deref(), Some("eu-west-1"));
         for url in ["https://s3.amazonaws.com", "https://s3.eu-west-1.example.com", "https://minio:9000"] {
-            assert_eq!(region_in(url), None, "{url}");
+            assert_eq!(region_from_url(url), None, "{url}");
         }
     }
 
     #[test]
     fn rejects_invalid_endpoints_with_the_reason() {
         let cases = [
-            ("minio:9000", EndpointFault::NoScheme),
-            ("https://minio/bucket", EndpointFault::Path),
-            ("https://key:secret@minio", EndpointFault::UserInfo),
-            ("https://", EndpointFault::Host),
-            ("https://minio:99999", EndpointFault::Host),
-            ("ftp://minio", EndpointFault::Scheme),
+            ("minio:9000", EndpointError::NoScheme),
+            ("https://minio/bucket", EndpointError::Path),
+            ("https://key:secret@minio", EndpointError::UserInfo),
+            ("https://", EndpointError::Host),
+            ("https://minio:99999", EndpointError::Host),
+            ("ftp://minio", EndpointError::Scheme),
         ];
         for (text, expected) in cases {
             assert_eq!(Endpoint::parse(text), Err(expected), "{text}");
@@ -202,8 +196,8 @@ mod tests {
 
     #[test]
     fn never_shows_the_user_part_of_a_url() {
-        assert_eq!(shown_url("https://key:secret@minio:9000"), "https://***@minio:9000");
-        assert_eq!(shown_url("key:secret@minio"), "***@minio");
-        assert_eq!(shown_url("https://minio"), "https://minio");
+        assert_eq!(mask_user_info("https://key:secret@minio:9000"), "https://***@minio:9000");
+        assert_eq!(mask_user_info("key:secret@minio"), "***@minio");
+        assert_eq!(mask_user_info("https://minio"), "https://minio");
     }
 }

@@ -27,23 +27,21 @@ pub fn is_dns_label(text: &str) -> bool {
 }
 
 /// Returns the name that is most similar to `text`, if it is similar enough to suggest.
-// RENAME: closest_name
-pub fn nearest<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn closest_name<'a>(text: &str, names: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let similarity = |name: &str| strsim::jaro_winkler(text, name);
     let nearest = names.into_iter().reduce(|best, name| if similarity(name) > similarity(best) { name } else { best });
     nearest.filter(|name| similarity(name) > MIN_SIMILARITY)
 }
 
 /// Returns the `ROOT:NAMESPACE/NAME` that is most similar to `text`, or the first one if none is similar.
-// RENAME: closest_cluster_name
-pub fn nearest_cluster<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
+pub fn closest_cluster_name<'a>(text: &str, names: &[&'a str]) -> Option<&'a str> {
     // Compare the root and the namespace only if the user typed them.
     let comparable_part = |name: &&'a str| match (text.contains(':'), text.contains('/')) {
         (true, _) => *name,
         (false, true) => name.split_once(':').map_or(*name, |(_, short)| short),
         (false, false) => name.rsplit_once('/').map_or(*name, |(_, bare)| bare),
     };
-    let nearest = nearest(text, names.iter().map(comparable_part));
+    let nearest = closest_name(text, names.iter().map(comparable_part));
     names.iter().copied().find(|name| nearest.is_none_or(|nearest| comparable_part(name) == nearest))
 }
 
@@ -73,8 +71,7 @@ impl fmt::Display for IncidentId {
 }
 
 /// Validates a DNS label, such as the name of a new storage. `description` names the value in the error.
-// RENAME: parse_dns_label
-pub fn dns_label(description: &str, text: &str) -> Result<String, Failure> {
+pub fn parse_dns_label(description: &str, text: &str) -> Result<String, Failure> {
     if is_dns_label(text) {
         return Ok(text.to_owned());
     }
@@ -85,8 +82,7 @@ pub fn dns_label(description: &str, text: &str) -> Result<String, Failure> {
 }
 
 /// Validates the name of a Kubernetes object, which is a DNS subdomain. `description` names the value in the error.
-// RENAME: parse_object_name
-pub fn object_name(description: &str, text: &str) -> Result<String, Failure> {
+pub fn parse_object_name(description: &str, text: &str) -> Result<String, Failure> {
     if text.len() <= 253 && text.split('.').all(is_dns_label) {
         return Ok(text.to_owned());
     }

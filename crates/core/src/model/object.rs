@@ -25,8 +25,7 @@ pub struct ObjectId {
 }
 
 /// Group, kind, namespace and name. The version is left out, because the API server converts between versions.
-// RENAME: UnversionedKey
-pub type Key<T> = (T, T, Option<T>, T);
+pub type UnversionedKey<T> = (T, T, Option<T>, T);
 
 impl ObjectId {
     pub fn namespaced(group: &str, version: &str, kind: &str, namespace: &str, name: &str) -> Self {
@@ -40,11 +39,11 @@ impl ObjectId {
     }
 
     /// Returns a key that is equal for all API versions of the object.
-    pub fn key(&self) -> Key<&str> {
+    pub fn key(&self) -> UnversionedKey<&str> {
         (&self.group, &self.kind, self.namespace.as_deref(), &self.name)
     }
 
-    pub fn owned_key(&self) -> Key<String> {
+    pub fn owned_key(&self) -> UnversionedKey<String> {
         (self.group.clone(), self.kind.clone(), self.namespace.clone(), self.name.clone())
     }
 
@@ -58,8 +57,7 @@ impl ObjectId {
 }
 
 /// Appends an escaped field name to a JSON pointer (RFC 6901).
-// RENAME: child_pointer
-pub fn below(pointer: &str, field: &str) -> String {
+pub fn child_pointer(pointer: &str, field: &str) -> String {
     format!("{pointer}/{}", field.replace('~', "~0").replace('/', "~1"))
 }
 
@@ -106,20 +104,18 @@ impl Object {
     }
 
     /// Returns the string at a JSON pointer.
-    // RENAME: string_at
-    pub fn text(&self, pointer: &str) -> Option<&str> {
+    pub fn string_at(&self, pointer: &str) -> Option<&str> {
         self.value.pointer(pointer).and_then(Value::as_str)
     }
 
     /// Returns the name of this Secret, or of the Secret that an operator generates from this object.
-    // RENAME: provided_secret_name
-    pub fn made_secret(&self) -> Option<&str> {
+    pub fn provided_secret_name(&self) -> Option<&str> {
         let name = self.id.name.as_str();
         match self.id.kind.as_str() {
             "Secret" if self.id.is_secret() => Some(name),
-            "ExternalSecret" => Some(self.text("/spec/target/name").unwrap_or(name)),
-            "SealedSecret" => Some(self.text("/spec/template/metadata/name").unwrap_or(name)),
-            "VaultStaticSecret" | "VaultDynamicSecret" => self.text("/spec/destination/name"),
+            "ExternalSecret" => Some(self.string_at("/spec/target/name").unwrap_or(name)),
+            "SealedSecret" => Some(self.string_at("/spec/template/metadata/name").unwrap_or(name)),
+            "VaultStaticSecret" | "VaultDynamicSecret" => self.string_at("/spec/destination/name"),
             _ => None,
         }
     }

@@ -49,8 +49,7 @@ impl RepoPath {
     }
 
     /// Returns all folders that contain this path, starting with its parent.
-    // RENAME: ancestors
-    pub fn folders(&self) -> impl Iterator<Item = Self> {
+    pub fn ancestors(&self) -> impl Iterator<Item = Self> {
         std::iter::successors(Some(self.clone()), |path| (!path.0.is_empty()).then(|| path.parent())).skip(1)
     }
 
@@ -61,12 +60,11 @@ impl RepoPath {
 
     /// Returns whether this path is `folder` or inside it.
     pub fn is_in(&self, folder: &Self) -> bool {
-        folder.0.is_empty() || self.0 == folder.0 || self.below(folder).is_some()
+        folder.0.is_empty() || self.0 == folder.0 || self.relative_to(folder).is_some()
     }
 
     /// Returns the rest of this path after `folder/`.
-    // RENAME: relative_to
-    pub fn below(&self, folder: &Self) -> Option<&str> {
+    pub fn relative_to(&self, folder: &Self) -> Option<&str> {
         if folder.0.is_empty() { Some(&self.0) } else { self.0.strip_prefix(&folder.0)?.strip_prefix('/') }
     }
 }
@@ -102,9 +100,9 @@ mod tests {
     fn relative_paths_respect_component_boundaries() {
         let top = RepoPath::default();
         let folder = RepoPath::parse("a/b").unwrap();
-        assert_eq!(RepoPath::parse("a/b/c").unwrap().below(&folder), Some("c"));
-        assert_eq!(RepoPath::parse("a/bc").unwrap().below(&folder), None);
+        assert_eq!(RepoPath::parse("a/b/c").unwrap().relative_to(&folder), Some("c"));
+        assert_eq!(RepoPath::parse("a/bc").unwrap().relative_to(&folder), None);
         assert!(folder.is_in(&top) && folder.is_in(&folder));
-        assert_eq!(RepoPath::parse("c").unwrap().below(&top), Some("c"));
+        assert_eq!(RepoPath::parse("c").unwrap().relative_to(&top), Some("c"));
     }
 }

@@ -15,8 +15,7 @@ pub enum ProbeFinding {
     /// A remark that is not an error.
     Note,
     /// An S3 server responded.
-    // RENAME: Responds
-    Answers,
+    Responds,
     /// All requests succeeded. Writing was not tested.
     ReadsWork,
     /// All requests succeeded, including writing, reading and deleting an object.
@@ -28,8 +27,7 @@ pub enum ProbeFinding {
     /// The server that responded is not an S3 server.
     NotS3,
     /// The keys came from the user's environment and may differ from those of the storage.
-    // RENAME: EnvironmentKeys
-    BorrowedKeys,
+    EnvironmentKeys,
     /// No schedule and no collector uses the storage.
     UnusedStorage,
     /// A setting of the storage cannot be used.
@@ -43,12 +41,12 @@ pub enum ProbeFinding {
 const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [
     (ProbeFinding::Summary, "probe: summary ", ""),
     (ProbeFinding::Note, "probe: to be known: ", ""),
-    (ProbeFinding::Answers, "probe: the endpoint answers", ""),
+    (ProbeFinding::Responds, "probe: the endpoint answers", ""),
     (ProbeFinding::WritesWork, "probe: every step was answered as it should be, the marker's too", ""),
     (ProbeFinding::ReadsWork, "probe: every step was answered as it should be", ""),
     (ProbeFinding::ServerErrors, "probe: the server answers with errors", ""),
     (ProbeFinding::Unanswered, "probe: not every question was answered", ""),
-    (ProbeFinding::BorrowedKeys, "probe: keys of the environment", ""),
+    (ProbeFinding::EnvironmentKeys, "probe: keys of the environment", ""),
     (ProbeFinding::UnusedStorage, "probe: nothing depends on this storage", ""),
     (ProbeFinding::WrongSetting, "probe: setting ", ""),
     (ProbeFinding::NotS3, "probe: ", ": nothing in the answers is of S3"),
@@ -57,8 +55,7 @@ const LINE_FORMATS: [(ProbeFinding, &str, &str); 13] = [
 ];
 
 impl ProbeFinding {
-    // RENAME: line_prefix
-    pub fn start(self) -> &'static str {
+    pub fn line_prefix(self) -> &'static str {
         LINE_FORMATS.iter().find(|(finding, ..)| *finding == self).map_or("", |(_, prefix, _)| prefix)
     }
 }
@@ -75,22 +72,19 @@ pub struct ProbeLog {
 
 impl ProbeLog {
     /// Appends a line. Control characters become spaces, so quoted input cannot start another line.
-    // RENAME: push_line
-    pub fn line(&mut self, line: impl Into<String>) {
+    pub fn push_line(&mut self, line: impl Into<String>) {
         self.lines.push(line.into().replace(char::is_control, " "));
     }
 
     /// Appends the line for a finding, with `detail` between its prefix and suffix.
-    // RENAME: push_finding
-    pub fn finding(&mut self, finding: ProbeFinding, detail: &str) {
+    pub fn push_finding(&mut self, finding: ProbeFinding, detail: &str) {
         let suffix = LINE_FORMATS.iter().find(|(known, ..)| *known == finding).map_or("", |(.., suffix)| suffix);
-        self.line(format!("{}{detail}{suffix}", finding.start()));
+        self.push_line(format!("{}{detail}{suffix}", finding.line_prefix()));
         self.findings.insert(self.lines.len(), finding);
     }
 
     #[must_use]
-    // RENAME: followed_by
-    pub fn then(mut self, other: Self) -> Self {
+    pub fn followed_by(mut self, other: Self) -> Self {
         let offset = self.lines.len();
         self.findings.extend(other.findings.into_iter().map(|(number, finding)| (number + offset, finding)));
         self.lines.extend(other.lines);
@@ -98,8 +92,7 @@ impl ProbeLog {
     }
 
     /// Parses the output of [`Self::text`].
-    // RENAME: from_saved_text
-    pub fn saved(text: &str) -> Self {
+    pub fn from_saved_text(text: &str) -> Self {
         let finding = |line: &str| {
             let is_match =
                 |(_, prefix, suffix): &&(ProbeFinding, &str, &str)| line.starts_with(prefix) && line.ends_with(suffix);
@@ -135,10 +128,10 @@ mod tests {
     fn findings_survive_saving_and_loading() {
         let mut log = ProbeLog::default();
         for (finding, ..) in LINE_FORMATS {
-            log.finding(finding, "");
+            log.push_finding(finding, "");
         }
-        log.line("list with the key: 200 probe: the endpoint answers");
-        assert_eq!(ProbeLog::saved(&log.text()), log);
+        log.push_line("list with the key: 200 probe: the endpoint answers");
+        assert_eq!(ProbeLog::from_saved_text(&log.text()), log);
         assert_eq!(log.lines().last().unwrap().1, None);
     }
 }

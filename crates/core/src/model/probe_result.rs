@@ -65,6 +65,6 @@ impl fmt::Display for RequestResult<'_> {
 
 impl ProbeLog {
     pub fn add_result(&mut self, result: &RequestResult<'_>) {
-        self.line(result.to_string());
+        self.push_line(result.to_string());
     }
 }

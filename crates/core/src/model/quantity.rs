@@ -33,8 +33,7 @@ impl Quantity {
     }
 
     /// Returns the total size of `count` such volumes, rounded up to GiB.
-    // RENAME: total_gib
-    pub fn times_in_gib(&self, count: u128) -> u128 {
+    pub fn total_gib(&self, count: u128) -> u128 {
         (self.bytes.saturating_mul(count)).div_ceil(1 << 30)
     }
 }
@@ -53,15 +52,14 @@ fn parse_bytes(text: &str) -> Option<u128> {
         return None;
     }
 
-    let nanos = nanos(text)?;
+    let nanos = parse_nanos(text)?;
     Some(u128::try_from(nanos).ok()?.div_ceil(NANOS_PER_UNIT))
 }
 
 /// Parses any quantity (`1Gi`, `500m`, `-2`, `1e3`) into billionths, or returns `None` if it is invalid or overflows.
 ///
 /// Like Kubernetes, this rounds away from zero and caps a quantity with a binary suffix at 2^63-1 units.
-// RENAME: parse_nanos
-pub fn nanos(text: &str) -> Option<i128> {
+pub fn parse_nanos(text: &str) -> Option<i128> {
     let (number, suffix) = split_suffix(text.strip_prefix(['+', '-']).unwrap_or(text));
     let (power_of_two, power_of_ten) = parse_suffix(suffix)?;
 
@@ -108,7 +106,7 @@ mod tests {
         assert_eq!(bytes("1Gi"), 1 << 30);
         assert_eq!(bytes("1.5G"), 1_500_000_000);
         assert_eq!(bytes("512"), 512);
-        assert_eq!(Quantity::parse("100Gi").unwrap().times_in_gib(3), 300);
+        assert_eq!(Quantity::parse("100Gi").unwrap().total_gib(3), 300);
         for bad in ["", "Gi", "0", "-1Gi", "1.Gi", "1 Gi", "1e3", "٣Gi"] {
             assert!(Quantity::parse(bad).is_err(), "{bad}");
         }
@@ -128,16 +126,16 @@ mod tests {
             ["10Ei", "8Ei", "9223372036854775807"],
         ];
         for group in same {
-            let nanos = group.map(nanos);
+            let nanos = group.map(parse_nanos);
             assert!(nanos[0].is_some() && nanos.iter().all(|value| *value == nanos[0]), "{group:?} {nanos:?}");
         }
-        let distinct =
-            ["1", "1k", "1Ki", "1m", "1M", "-1", "1.1", "0.3Gi", "9223372036854775807", "1Ei", "1E", "1e-9"].map(nanos);
+        let distinct = ["1", "1k", "1Ki", "1m", "1M", "-1", "1.1", "0.3Gi", "9223372036854775807", "1Ei", "1E", "1e-9"]
+            .map(parse_nanos);
         assert_eq!(std::collections::BTreeSet::from(distinct).len(), distinct.len());
         for bad in
             ["", ".", "-", "1.2.3", "Gi", "1 Gi", "1ki", "1e", "1e1.5", "--1", "+-1", "0x1", "1e99999999999", "٣"]
         {
-            assert_eq!(nanos(bad), None, "{bad}");
+            assert_eq!(parse_nanos(bad), None, "{bad}");
         }
     }
 }

@@ -29,8 +29,7 @@ impl Revision {
     }
 
     /// Describes the revision for a message.
-    // RENAME: describe
-    pub fn words(&self) -> String {
+    pub fn describe(&self) -> String {
         match self {
             Self::Fixed(description) => description.clone(),
             Self::Default => "the default branch of its repository".to_owned(),

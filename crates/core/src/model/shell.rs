@@ -26,8 +26,7 @@ pub fn is_safe_operand(text: &str) -> bool {
 }
 
 /// Quotes `text` as one shell word, or returns `None` if it looks like an option.
-// RENAME: quoted_operand
-pub fn operand(text: &str) -> Option<String> {
+pub fn quoted_operand(text: &str) -> Option<String> {
     is_safe_operand(text).then(|| quoted(text))
 }
 
@@ -47,8 +46,7 @@ pub fn kubectl_command_for(verb: &'static str, id: &ObjectId) -> Option<Suggeste
 }
 
 /// Returns [`kubectl_command_for`] as a line for a shell script.
-// RENAME: kubectl_line
-pub fn kubectl_of(verb: &str, id: &ObjectId) -> Option<String> {
+pub fn kubectl_line(verb: &str, id: &ObjectId) -> Option<String> {
     let arguments = object_arguments(&qualified_kind(id), &id.name, id.namespace.as_deref())?;
     Some(format!("kubectl {verb} {arguments}"))
 }
@@ -89,6 +87,6 @@ mod tests {
         assert_eq!(get_command("", "ConfigMap", Some("a"), "--server=http://evil"), None);
         assert_eq!(get_command("", "-s", Some("a"), "x"), None);
         assert_eq!(get_command("", "ConfigMap", Some("--token"), "x"), None);
-        assert_eq!(operand("--all"), None);
+        assert_eq!(quoted_operand("--all"), None);
     }
 }

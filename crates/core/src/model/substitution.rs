@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::object::below;
+use super::object::child_pointer;
 
 /// The label or annotation that turns off substitution with the value `disabled`, escaped for a JSON pointer.
 const OPT_OUT_KEY: &str = "kustomize.toolkit.fluxcd.io~1substitute";
@@ -17,18 +17,15 @@ pub struct Substitution {
     /// The variables whose values are known.
     pub variables: BTreeMap<String, String>,
     /// The objects that may define more variables, such as `Secret/keys`.
-    // RENAME: sources
-    pub from: Vec<String>,
+    pub sources: Vec<String>,
 }
 
 /// A field with a variable that cannot be substituted.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: UnresolvedField
-pub struct Unfilled {
+pub struct UnresolvedField {
     /// The JSON pointer to the field.
     pub pointer: String,
-    // RENAME: reason
-    pub why: String,
+    pub reason: String,
     /// Whether Flux has no value either, which makes it reject the whole build.
     pub is_unset: bool,
 }
@@ -42,32 +39,32 @@ enum ExpansionError {
 }
 
 impl ExpansionError {
-    fn into_field(self, pointer: String) -> Unfilled {
+    fn into_field(self, pointer: String) -> UnresolvedField {
         match self {
-            Self::Unknown(reason) => Unfilled { pointer, why: reason, is_unset: false },
-            Self::Unset(reason) => Unfilled { pointer, why: reason, is_unset: true },
+            Self::Unknown(reason) => UnresolvedField { pointer, reason, is_unset: false },
+            Self::Unset(reason) => UnresolvedField { pointer, reason, is_unset: true },
         }
     }
 }
 
 impl Substitution {
     /// Parses `spec.postBuild`. Returns `None` if Flux would skip substitution.
-    // RENAME: from_post_build
-    pub fn of(post_build: &Value) -> Option<Self> {
+    pub fn from_post_build(post_build: &Value) -> Option<Self> {
         let inline = post_build.get("substitute").and_then(Value::as_object).into_iter().flatten();
         let from = post_build.get("substituteFrom").and_then(Value::as_array).into_iter().flatten();
         let text = |entry: &Value, name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default().to_owned();
         let substitution = Self {
-            variables: inline.filter_map(|(name, value)| Some((name.clone(), one_line(value.as_str()?)))).collect(),
-            from: from.map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name"))).collect(),
+            variables: inline
+                .filter_map(|(name, value)| Some((name.clone(), remove_newlines(value.as_str()?))))
+                .collect(),
+            sources: from.map(|entry| format!("{}/{}", text(entry, "kind"), text(entry, "name"))).collect(),
         };
         let is_always = post_build.get("substituteStrategy").and_then(Value::as_str) == Some("Always");
-        (is_always || !substitution.variables.is_empty() || !substitution.from.is_empty()).then_some(substitution)
+        (is_always || !substitution.variables.is_empty() || !substitution.sources.is_empty()).then_some(substitution)
     }
 
     /// Substitutes the variables in an object, and returns the fields that remain unresolved.
-    // RENAME: apply
-    pub fn fill(&self, object: &mut Value) -> Vec<Unfilled> {
+    pub fn apply(&self, object: &mut Value) -> Vec<UnresolvedField> {
         let is_disabled_in = |section: &str| {
             object.pointer(&format!("/metadata/{section}/{OPT_OUT_KEY}")) == Some(&Value::from("disabled"))
         };
@@ -79,18 +76,17 @@ impl Substitution {
     }
 
     /// Substitutes the variables in a string, or returns it unchanged if one of them is unknown.
-    // RENAME: apply_to_str
-    pub fn text(&self, text: &str) -> String {
+    pub fn apply_to_str(&self, text: &str) -> String {
         self.expand(text).unwrap_or_else(|_| text.to_owned())
     }
 
-    fn substitute_recursively(&self, value: &mut Value, pointer: &str, unresolved: &mut Vec<Unfilled>) {
+    fn substitute_recursively(&self, value: &mut Value, pointer: &str, unresolved: &mut Vec<UnresolvedField>) {
         match value {
             Value::Object(fields) => {
                 if fields.keys().any(|key| key.contains("${")) {
                     for key in fields.keys() {
                         if let Err(error) = self.expand(key) {
-                            unresolved.push(error.into_field(below(pointer, key)));
+                            unresolved.push(error.into_field(child_pointer(pointer, key)));
                         }
                     }
 
@@ -98,7 +94,7 @@ impl Substitution {
                     *fields = entries.map(|(key, child)| (self.expand(&key).unwrap_or(key), child)).collect();
                 }
                 for (key, value) in fields {
-                    self.substitute_recursively(value, &below(pointer, key), unresolved);
+                    self.substitute_recursively(value, &child_pointer(pointer, key), unresolved);
                 }
             }
             Value::Array(items) => {
@@ -151,8 +147,8 @@ impl Substitution {
         }
         match (self.variables.get(name), default) {
             (Some(value), _) if !value.is_empty() => Ok(value.clone()),
-            (None, _) if !self.from.is_empty() => {
-                let sources = self.from.join(", ");
+            (None, _) if !self.sources.is_empty() => {
+                let sources = self.sources.join(", ");
                 Err(ExpansionError::Unknown(format!("Flux replaces `${{{name}}}` after the build, from {sources}")))
             }
             (_, Some(default)) => Ok(default.to_owned()),
@@ -165,8 +161,7 @@ impl Substitution {
 }
 
 /// Returns the first `${...}` in the keys and strings of a value, cut to 40 characters.
-// RENAME: find_variable
-pub fn variable_in(value: &Value) -> Option<String> {
+pub fn find_variable(value: &Value) -> Option<String> {
     let text = value.to_string();
     let from = text.find("${")?;
     let end = text[from..].find('}').map_or(text.len(), |end| from + end + 1);
@@ -174,8 +169,7 @@ pub fn variable_in(value: &Value) -> Option<String> {
 }
 
 /// Removes line breaks, as Flux does in the value of a variable.
-// RENAME: remove_newlines
-pub fn one_line(value: &str) -> String {
+pub fn remove_newlines(value: &str) -> String {
     value.replace('\n', "")
 }
 
@@ -196,29 +190,29 @@ mod tests {
     #[test]
     fn substitutes_simple_expressions_and_reports_the_rest() {
         let post_build = json!({"substitute": {"n": "3", "host": "min\nio", "empty": ""}});
-        let mut substitution = Substitution::of(&post_build).unwrap();
+        let mut substitution = Substitution::from_post_build(&post_build).unwrap();
         let object = json!({"a": "${n}", "b": "http://${host}:9000/$${x}", "c": "${other}", "d": "${m:=5}", "e": "$1",
             "${host}": "${empty-x}${empty}", "f": ["${n/3/4}"]});
         let mut value = object.clone();
-        let unresolved = substitution.fill(&mut value);
+        let unresolved = substitution.apply(&mut value);
         let expected = json!({"a": 3, "b": "http://minio:9000/${x}", "c": "${other}", "d": 5, "e": "$1", "minio": "x",
             "f": ["${n/3/4}"]});
         assert_eq!(value, expected);
         let fields: Vec<_> = unresolved.iter().map(|field| (field.pointer.as_str(), field.is_unset)).collect();
         assert_eq!(fields, [("/c", true), ("/f/0", false)]);
         // The Secret could define any variable, including one that has a default.
-        substitution.from = vec!["Secret/keys".to_owned()];
-        let unresolved = substitution.fill(&mut object.clone());
+        substitution.sources = vec!["Secret/keys".to_owned()];
+        let unresolved = substitution.apply(&mut object.clone());
         assert!(unresolved.iter().any(|field| field.pointer == "/d") && unresolved.iter().all(|field| !field.is_unset));
     }
 
     #[test]
     fn skips_substitution_when_flux_does() {
-        assert_eq!(Substitution::of(&json!({"substitute": {}})), None);
-        let always = Substitution::of(&json!({"substituteStrategy": "Always"})).unwrap();
+        assert_eq!(Substitution::from_post_build(&json!({"substitute": {}})), None);
+        let always = Substitution::from_post_build(&json!({"substituteStrategy": "Always"})).unwrap();
         let mut object =
             json!({"metadata": {"labels": {"kustomize.toolkit.fluxcd.io/substitute": "disabled"}}, "a": "${b:-1}"});
         let before = object.clone();
-        assert_eq!((always.fill(&mut object), &object), (Vec::new(), &before));
+        assert_eq!((always.apply(&mut object), &object), (Vec::new(), &before));
     }
 }

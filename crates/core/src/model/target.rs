@@ -5,8 +5,8 @@
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 
-use super::location::{Endpoint, region_in};
-use super::name::object_name;
+use super::location::{Endpoint, region_from_url};
+use super::name::parse_object_name;
 use super::quantity::Quantity;
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, placeholder};
@@ -37,15 +37,14 @@ pub struct S3Target {
     /// The Secret with the access keys. By naming it, the user declares that it exists.
     pub credentials_secret: String,
     /// The Secret and key with the CA certificate.
-    pub ca: Option<SecretKey>,
+    pub ca: Option<SecretKeyRef>,
     /// Whether certificates are verified. If not, an attacker on the network can read and change backups.
     pub verifies_tls: bool,
 }
 
 /// A reference to one key of a Kubernetes Secret.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-// RENAME: SecretKeyRef
-pub struct SecretKey {
+pub struct SecretKeyRef {
     pub secret: String,
     pub key: String,
 }
@@ -78,12 +77,11 @@ impl Target {
 
 impl S3Target {
     /// Returns an entry for `spec.backup.storages` that writes to `path`, which is `bucket/prefix`.
-    // RENAME: storage_entry
-    pub fn entry(&self, path: &str) -> Value {
+    pub fn storage_entry(&self, path: &str) -> Value {
         let mut s3 = Map::new();
         s3.insert("bucket".to_owned(), json!(path));
         // Without a region, the operator's S3 clients use different defaults, and only MinIO accepts all of them.
-        let region = self.region.clone().or_else(|| region_in(self.endpoint.url()));
+        let region = self.region.clone().or_else(|| region_from_url(self.endpoint.url()));
         s3.insert("region".to_owned(), json!(region.as_deref().unwrap_or(DEFAULT_REGION)));
         s3.insert("endpointUrl".to_owned(), json!(self.endpoint.url()));
         s3.insert("credentialsSecret".to_owned(), json!(self.credentials_secret));
@@ -99,8 +97,7 @@ fn has_only_name_characters(text: &str) -> bool {
 }
 
 /// Validates a bucket name. It must not have a slash or be empty (docs/operator.md 1, "empty bucket is dangerous").
-// RENAME: parse_bucket
-pub fn bucket(text: &str) -> Result<String, Failure> {
+pub fn parse_bucket(text: &str) -> Result<String, Failure> {
     if text.is_empty() {
         return Err(refused("bucket is empty: the operator would write the backup into the pod and report success"));
     }
@@ -114,8 +111,7 @@ pub fn bucket(text: &str) -> Result<String, Failure> {
 ///
 /// A leading slash is rejected, because the operator uploads with it but records the path without it
 /// (docs/operator.md 12.24).
-// RENAME: parse_prefix
-pub fn prefix(text: &str) -> Result<String, Failure> {
+pub fn parse_prefix(text: &str) -> Result<String, Failure> {
     if text.starts_with('/') {
         return Err(refused(format!("prefix `{}` starts with a slash", text.escape_debug())));
     }
@@ -129,21 +125,20 @@ pub fn prefix(text: &str) -> Result<String, Failure> {
     Ok(text.trim_end_matches('/').to_owned())
 }
 
-// RENAME: parse_region
-pub fn region(text: &str) -> Result<String, Failure> {
+pub fn parse_region(text: &str) -> Result<String, Failure> {
     if !text.is_empty() && has_only_name_characters(text) {
         return Ok(text.to_owned());
     }
     Err(refused(format!("region `{}` is not a region name", text.escape_debug())))
 }
 
-impl SecretKey {
+impl SecretKeyRef {
     /// Fails if Kubernetes would reject the name or the key.
     pub fn new(secret: &str, key: &str) -> Result<Self, Failure> {
         if key.is_empty() || key.len() > 253 || !has_only_name_characters(key) {
             return Err(refused(format!("key `{}` is not a key of a Secret", key.escape_debug())));
         }
-        Ok(Self { secret: object_name("CA Secret", secret)?, key: key.to_owned() })
+        Ok(Self { secret: parse_object_name("CA Secret", secret)?, key: key.to_owned() })
     }
 
     /// Parses `NAME/KEY`.
@@ -158,8 +153,7 @@ impl SecretKey {
 
 /// Validates access modes. An empty list becomes `ReadWriteOnce`, because the operator sets no default for a storage
 /// without a schedule (docs/operator.md 12.17).
-// RENAME: parse_access_modes
-pub fn access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
+pub fn parse_access_modes(modes: &[String]) -> Result<Vec<String>, Failure> {
     const KNOWN: [&str; 3] = ["ReadWriteOnce", "ReadWriteMany", "ReadWriteOncePod"];
     if modes.is_empty() {
         return Ok(vec![KNOWN[0].to_owned()]);

@@ -5,10 +5,12 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::location::{Endpoint, endpoint_in, shown_url};
-use super::name::{dns_label, object_name};
+use super::location::{Endpoint, canonical_endpoint_in_region, mask_user_info};
+use super::name::{parse_dns_label, parse_object_name};
 use super::quantity::Quantity;
-use super::target::{FilesystemTarget, S3Target, SecretKey, Target, access_modes, bucket, prefix, region};
+use super::target::{
+    FilesystemTarget, S3Target, SecretKeyRef, Target, parse_access_modes, parse_bucket, parse_prefix, parse_region,
+};
 use crate::failure::{Failure, refused};
 use crate::suggestion::{Hint, placeholder};
 
@@ -72,15 +74,14 @@ pub struct CaEntry {
 
 /// How the user defined a target. Hints use the same syntax.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: TargetSyntax
-pub enum WrittenAs {
+pub enum TargetSyntax {
     /// `credentialsSecret: NAME` in leeward.yaml.
     Fields,
     /// `--credentials-secret NAME` on the command line.
     Flags,
 }
 
-impl WrittenAs {
+impl TargetSyntax {
     /// Returns the field name as the user has to type it before a value: `storageClass:` or `--storage-class`.
     fn spell(self, field: &str) -> String {
         match self {
@@ -105,14 +106,12 @@ impl WrittenAs {
 
 impl TargetEntry {
     /// Returns the canonical `host:port` of an S3 target.
-    // RENAME: canonical_endpoint
-    pub fn location(&self) -> Option<String> {
-        self.endpoint.as_deref().map(|url| endpoint_in(url, self.region.as_deref()))
+    pub fn canonical_endpoint(&self) -> Option<String> {
+        self.endpoint.as_deref().map(|url| canonical_endpoint_in_region(url, self.region.as_deref()))
     }
 
     /// Validates the entry. Fails if a field is missing, invalid or meant for the other type of target.
-    // RENAME: to_target
-    pub fn target(&self, name: &str, syntax: WrittenAs) -> Result<Target, Failure> {
+    pub fn to_target(&self, name: &str, syntax: TargetSyntax) -> Result<Target, Failure> {
         let target = self.reject_fields_of_other_type().and_then(|()| match self.r#type {
             TargetType::S3 => self.to_s3_target(name, syntax).map(Target::S3),
             TargetType::Filesystem => self.to_filesystem_target(name, syntax).map(Target::Filesystem),
@@ -132,7 +131,7 @@ impl TargetEntry {
         }
     }
 
-    fn to_s3_target(&self, name: &str, syntax: WrittenAs) -> Result<S3Target, Failure> {
+    fn to_s3_target(&self, name: &str, syntax: TargetSyntax) -> Result<S3Target, Failure> {
         let with_example = |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
         let required = |field, value: &Option<String>| required(field, value.as_deref(), syntax);
         let non_empty = |value: &Option<String>| value.clone().filter(|text| !text.is_empty());
@@ -143,45 +142,47 @@ impl TargetEntry {
         let example_url =
             if parse_endpoint(&with_scheme).is_ok() { with_scheme.as_str() } else { "https://minio.b.example:9000" };
         Ok(S3Target {
-            name: dns_label("name", name)?,
+            name: parse_dns_label("name", name)?,
             endpoint: parse_endpoint(&url).map_err(with_example("endpoint", example_url))?,
-            bucket: bucket(&required("bucket", &self.bucket)?).map_err(with_example("bucket", NAME_PLACEHOLDER))?,
-            prefix: prefix(self.prefix.as_deref().unwrap_or_default())
+            bucket: parse_bucket(&required("bucket", &self.bucket)?)
+                .map_err(with_example("bucket", NAME_PLACEHOLDER))?,
+            prefix: parse_prefix(self.prefix.as_deref().unwrap_or_default())
                 .map_err(with_example("prefix", "backups/pxc"))?,
             region: non_empty(&self.region)
-                .map(|text| region(&text))
+                .map(|text| parse_region(&text))
                 .transpose()
                 .map_err(with_example("region", "us-east-1"))?,
-            credentials_secret: object_name("Secret", &required("credentialsSecret", &self.credentials_secret)?)
+            credentials_secret: parse_object_name("Secret", &required("credentialsSecret", &self.credentials_secret)?)
                 .map_err(with_example("credentialsSecret", NAME_PLACEHOLDER))?,
-            ca: self.ca.as_ref().map(|ca| SecretKey::new(&ca.secret, &ca.key)).transpose()?,
+            ca: self.ca.as_ref().map(|ca| SecretKeyRef::new(&ca.secret, &ca.key)).transpose()?,
             verifies_tls: self.verify_tls != Some(false),
         })
     }
 
-    fn to_filesystem_target(&self, name: &str, syntax: WrittenAs) -> Result<FilesystemTarget, Failure> {
+    fn to_filesystem_target(&self, name: &str, syntax: TargetSyntax) -> Result<FilesystemTarget, Failure> {
         let with_example = |field, value| move |error: Failure| error.hint(syntax.example_hint(field, value));
         let quota = self.quota.as_deref().filter(|text| !text.is_empty());
         let class = self.storage_class.as_deref().filter(|text| !text.is_empty());
         Ok(FilesystemTarget {
-            name: dns_label("name", name)?,
+            name: parse_dns_label("name", name)?,
             storage_class: class
-                .map(|text| object_name("StorageClass", text))
+                .map(|text| parse_object_name("StorageClass", text))
                 .transpose()
                 .map_err(with_example("storageClass", NAME_PLACEHOLDER))?,
             size: parse_volume_size("size", &required("size", self.size.as_deref(), syntax)?, syntax)?,
-            access_modes: access_modes(self.access_modes.as_deref().unwrap_or_default())?,
+            access_modes: parse_access_modes(self.access_modes.as_deref().unwrap_or_default())?,
             quota: quota.map(|text| parse_volume_size("quota", text, syntax)).transpose()?,
         })
     }
 }
 
 fn parse_endpoint(text: &str) -> Result<Endpoint, Failure> {
-    Endpoint::parse(text).map_err(|error| refused(format!("endpoint `{}` {error}", shown_url(text).escape_debug())))
+    Endpoint::parse(text)
+        .map_err(|error| refused(format!("endpoint `{}` {error}", mask_user_info(text).escape_debug())))
 }
 
 /// Parses a size of at least 1 MiB. A smaller one usually lacks its unit, which Kubernetes reads as bytes.
-fn parse_volume_size(field: &str, text: &str, syntax: WrittenAs) -> Result<Quantity, Failure> {
+fn parse_volume_size(field: &str, text: &str, syntax: TargetSyntax) -> Result<Quantity, Failure> {
     let lacks_unit = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit());
     let example = syntax.example_hint(field, &if lacks_unit { format!("{text}Gi") } else { "500Gi".to_owned() });
     match Quantity::parse(text) {
@@ -193,12 +194,12 @@ fn parse_volume_size(field: &str, text: &str, syntax: WrittenAs) -> Result<Quant
     }
 }
 
-fn required(field: &str, value: Option<&str>, syntax: WrittenAs) -> Result<String, Failure> {
+fn required(field: &str, value: Option<&str>, syntax: TargetSyntax) -> Result<String, Failure> {
     let missing = || refused(format!("field `{field}` is missing")).hint(format!("{} …", syntax.spell(field)));
     value.map(str::to_owned).ok_or_else(missing)
 }
 
 /// Prefixes the message with the part of the configuration that it is about.
 pub(super) fn with_context(context: &str, failure: Failure) -> Failure {
-    Failure { fact: format!("{context}: {}", failure.fact), ..failure }
+    Failure { message: format!("{context}: {}", failure.message), ..failure }
 }

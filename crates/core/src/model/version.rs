@@ -47,16 +47,13 @@ const NEWER_FIELDS: &[NewerField] = &[
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Quirk {
     /// A Backup can be deleted while its storage is down, and its data stays.
-    // RENAME: OrphansDataOnDelete
-    LeavesData,
+    OrphansDataOnDelete,
     /// `@every` in a cron makes the operator panic.
     PanicsOnEvery,
     /// A restore deletes the data of all database nodes but one before it looks for its backup.
-    // RENAME: DeletesDataBeforeRestore
-    RestoresBlindly,
+    DeletesDataBeforeRestore,
     /// Schedules of clusters that share a name are mixed up.
-    // RENAME: ConfusesSameNamedClusters
-    MixesNamesakes,
+    ConfusesSameNamedClusters,
     /// With `allowParallel: false`, a Job that failed blocks later backups.
     CountsFailedJobs,
     /// The Job of an on-demand Backup has only the first 29 characters of its name.
@@ -68,11 +65,9 @@ pub enum Quirk {
     /// The operator can run backups in a sidecar of the database pods, which cannot write to volumes.
     HasSidecar,
     /// The binlog collector does not check its storage at startup, so it keeps running when the storage is down.
-    // RENAME: CollectorSkipsStorageCheck
-    CollectsBlindly,
+    CollectorSkipsStorageCheck,
     /// `pitr.timeBetweenUploads` is also the time limit of an upload. Later versions use `timeoutSeconds`.
-    // RENAME: UploadIntervalIsTimeout
-    HurriesCollector,
+    UploadIntervalIsTimeout,
     /// The backup scripts sign requests for `us-west-2` if a storage has no region.
     AssumesRegion,
     /// Backups do not receive the `AWS_SESSION_TOKEN` of the credentials Secret.
@@ -113,43 +108,40 @@ impl fmt::Display for Version {
 /// The origin of a version number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-// RENAME: VersionSource
-pub enum Source {
+pub enum VersionSource {
     /// Read from configuration, a flag or the CR.
     Given,
     /// Assumed to equal the other version: the operator's for a `crVersion`, and the reverse.
     #[serde(rename = "other-axis")]
-    // RENAME: Inferred
-    OtherAxis,
+    Inferred,
     /// Neither version is known, so the newest one is assumed.
     Assumed,
 }
 
 /// The two versions that decide how the operator treats a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-// RENAME: VersionRules
-pub struct Rules {
+pub struct VersionRules {
     pub operator: Version,
-    pub operator_from: Source,
+    pub operator_from: VersionSource,
     /// `spec.crVersion`.
     pub cr: Version,
-    pub cr_from: Source,
+    pub cr_from: VersionSource,
 }
 
-impl Rules {
+impl VersionRules {
     /// Returns the rules for an operator version and a `crVersion`, either of which may be unknown.
     ///
     /// # Errors
     /// Refuses operators older than 1.10 and majors other than 1.
     pub fn new(operator: Option<Version>, cr: Option<Version>) -> Result<Self, Failure> {
         let (operator, operator_from) = resolve_version(operator, cr);
-        let cr_fallback = (operator_from != Source::Assumed).then_some(operator);
+        let cr_fallback = (operator_from != VersionSource::Assumed).then_some(operator);
         let (cr, cr_from) = resolve_version(cr, cr_fallback);
 
         let is_supported = |version: Version| version >= OLDEST && version.major == OLDEST.major;
         let unsupported = format!("is not supported: leeward knows {OLDEST} to {NEWEST}");
         // Check `crVersion` first, because `--operator-version` cannot fix it.
-        if cr_from == Source::Given && !is_supported(cr) {
+        if cr_from == VersionSource::Given && !is_supported(cr) {
             let failure = refused(format!("`crVersion` {cr} {unsupported}"));
             let raise = format!("raise `spec.crVersion` to {OLDEST} or newer");
             return Err(if cr < OLDEST { failure.hint(raise) } else { failure });
@@ -167,30 +159,29 @@ impl Rules {
     }
 
     /// Returns whether the CRD has a field. An unknown field is either dropped or makes the whole apply fail.
-    // RENAME: crd_has_field
-    pub fn knows(&self, field: &str) -> bool {
+    pub fn crd_has_field(&self, field: &str) -> bool {
         find_newer_field(field).is_none_or(|since| self.operator.minor >= since.operator)
     }
 
     /// Returns whether a field has an effect.
     pub fn honours(&self, field: &str) -> bool {
-        self.knows(field) && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
+        self.crd_has_field(field) && find_newer_field(field).is_none_or(|since| self.cr.minor >= since.cr)
     }
 
     pub fn has(&self, quirk: Quirk) -> bool {
         let operator = self.operator.minor;
         let cr = self.cr.minor;
         match quirk {
-            Quirk::LeavesData => operator <= 11,
+            Quirk::OrphansDataOnDelete => operator <= 11,
             Quirk::PanicsOnEvery => operator >= 12,
-            Quirk::RestoresBlindly | Quirk::MixesNamesakes => operator <= 13,
+            Quirk::DeletesDataBeforeRestore | Quirk::ConfusesSameNamedClusters => operator <= 13,
             Quirk::CountsFailedJobs => (13..=14).contains(&operator),
             Quirk::CutsJobNames | Quirk::PrunesByLegacyLabels => operator <= 15,
             Quirk::HonoursLegacyFinalizer => operator <= 17,
             Quirk::TakesLease => operator >= 17,
             Quirk::MarksGaps | Quirk::HasSidecar => operator >= 19,
-            Quirk::CollectsBlindly => cr <= 13,
-            Quirk::HurriesCollector => (14..=16).contains(&cr),
+            Quirk::CollectorSkipsStorageCheck => cr <= 13,
+            Quirk::UploadIntervalIsTimeout => (14..=16).contains(&cr),
             Quirk::AssumesRegion => cr >= 18,
             Quirk::IgnoresSessionToken => cr <= 19,
         }
@@ -207,11 +198,11 @@ fn find_newer_field(name: &str) -> Option<&'static NewerField> {
     NEWER_FIELDS.iter().find(|field| field.name == name)
 }
 
-fn resolve_version(given: Option<Version>, fallback: Option<Version>) -> (Version, Source) {
+fn resolve_version(given: Option<Version>, fallback: Option<Version>) -> (Version, VersionSource) {
     match (given, fallback) {
-        (Some(version), _) => (version, Source::Given),
-        (None, Some(version)) => (version, Source::OtherAxis),
-        (None, None) => (NEWEST, Source::Assumed),
+        (Some(version), _) => (version, VersionSource::Given),
+        (None, Some(version)) => (version, VersionSource::Inferred),
+        (None, None) => (NEWEST, VersionSource::Assumed),
     }
 }
 
@@ -222,19 +213,19 @@ mod tests {
     #[test]
     fn a_missing_version_defaults_to_the_other_one_or_the_newest() {
         let version = |text| Some(Version::parse(text).unwrap());
-        let rules = Rules::new(None, version("1.18.0")).unwrap();
-        assert_eq!((rules.operator.minor, rules.operator_from), (18, Source::OtherAxis));
-        let rules = Rules::new(version("1.19.1"), None).unwrap();
-        assert_eq!((rules.cr.patch, rules.cr_from), (1, Source::OtherAxis));
-        let rules = Rules::new(None, None).unwrap();
-        assert_eq!((rules.operator.minor, rules.cr_from), (20, Source::Assumed));
-        assert!(Rules::new(version("1.21.0"), None).unwrap().is_newer_than_known());
+        let rules = VersionRules::new(None, version("1.18.0")).unwrap();
+        assert_eq!((rules.operator.minor, rules.operator_from), (18, VersionSource::Inferred));
+        let rules = VersionRules::new(version("1.19.1"), None).unwrap();
+        assert_eq!((rules.cr.patch, rules.cr_from), (1, VersionSource::Inferred));
+        let rules = VersionRules::new(None, None).unwrap();
+        assert_eq!((rules.operator.minor, rules.cr_from), (20, VersionSource::Assumed));
+        assert!(VersionRules::new(version("1.21.0"), None).unwrap().is_newer_than_known());
     }
 
     #[test]
     fn refuses_versions_without_known_rules() {
         for bad in ["1.9.0", "2.0.0", "0.19.0"] {
-            assert!(Rules::new(Some(Version::parse(bad).unwrap()), None).is_err(), "{bad}");
+            assert!(VersionRules::new(Some(Version::parse(bad).unwrap()), None).is_err(), "{bad}");
         }
         assert!(Version::parse("latest").is_err());
     }
@@ -242,8 +233,8 @@ mod tests {
     #[test]
     fn a_field_can_depend_on_both_the_operator_and_the_cr_version() {
         let version = |text| Some(Version::parse(text).unwrap());
-        let rules_for = |operator, cr| Rules::new(version(operator), version(cr)).unwrap();
-        let ca_support = |rules: Rules| (rules.knows("caBundle"), rules.honours("caBundle"));
+        let rules_for = |operator, cr| VersionRules::new(version(operator), version(cr)).unwrap();
+        let ca_support = |rules: VersionRules| (rules.crd_has_field("caBundle"), rules.honours("caBundle"));
         assert_eq!(ca_support(rules_for("1.18.0", "1.18.0")), (false, false));
         assert_eq!(ca_support(rules_for("1.20.0", "1.18.0")), (true, false));
         assert_eq!(ca_support(rules_for("1.20.0", "1.19.0")), (true, true));

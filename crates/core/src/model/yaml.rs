@@ -17,12 +17,10 @@ use crate::failure::{Failure, refused};
 /// The size limit for a stream of manifests. The parsed values take about a hundred times as much memory.
 const MAX_MANIFEST_BYTES: usize = 4 << 20;
 /// The size limit for leeward's own files, such as `leeward.yaml`.
-// RENAME: MAX_CONFIG_BYTES
-pub const OWN_SIZE_MAX: usize = 1 << 20;
+pub const MAX_CONFIG_BYTES: usize = 1 << 20;
 
 /// Parses the non-empty documents of a stream. Fails on invalid YAML, duplicate keys and input over the limits.
-// RENAME: parse_documents
-pub fn documents(text: &str) -> Result<Vec<Value>, Failure> {
+pub fn parse_documents(text: &str) -> Result<Vec<Value>, Failure> {
     let text = strip_bom(text);
     check_limits(text, MAX_MANIFEST_BYTES)?;
     let mut values = Vec::new();
@@ -38,27 +36,26 @@ pub fn documents(text: &str) -> Result<Vec<Value>, Failure> {
 
 /// Parses the output of `kubectl get -o yaml`. If it is too large to parse at once, its list items are parsed
 /// separately, and the limits apply to each item.
-// RENAME: parse_kubectl_output
-pub fn dump(text: &str) -> Result<Vec<Value>, Failure> {
+pub fn parse_kubectl_output(text: &str) -> Result<Vec<Value>, Failure> {
     static BOUNDARIES: LazyLock<[Regex; 4]> = LazyLock::new(|| {
         let patterns = [r"(?m)^---(?:\s|$)", r"(?m)^items:\s*$", r"(?m)^- ", r"(?m)^[^\s-]"];
         patterns.map(|pattern| Regex::new(pattern).expect("the patterns are constant"))
     });
     if text.len() <= MAX_MANIFEST_BYTES {
-        return documents(text);
+        return parse_documents(text);
     }
     let [document_start, list_start, item_start, list_end] = &*BOUNDARIES;
     let mut values = Vec::new();
     for part in document_start.split(strip_bom(text)) {
         let Some(start) = list_start.find(part).map(|found| found.end()) else {
-            values.extend(documents(part)?);
+            values.extend(parse_documents(part)?);
             continue;
         };
         let part = &part[start..];
         let part = &part[..list_end.find(part).map_or(part.len(), |found| found.start())];
         for object in item_start.split(part) {
             // Spaces replace the dash, to keep the first line aligned with the rest.
-            values.extend(documents(&format!("  {}", object.trim_start()))?);
+            values.extend(parse_documents(&format!("  {}", object.trim_start()))?);
         }
     }
     Ok(values)
@@ -66,7 +63,7 @@ pub fn dump(text: &str) -> Result<Vec<Value>, Failure> {
 
 /// Returns whether two files differ in formatting and comments at most.
 pub fn has_same_values(left: &[u8], right: &[u8]) -> bool {
-    let parse = |bytes| documents(std::str::from_utf8(bytes).ok()?).ok();
+    let parse = |bytes| parse_documents(std::str::from_utf8(bytes).ok()?).ok();
     left == right || parse(left).is_some_and(|left| Some(left) == parse(right))
 }
 
@@ -78,7 +75,7 @@ pub fn indent(line: &str) -> usize {
 /// Deserializes a single document and rejects duplicate keys. Errors name the line and the field.
 pub fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Failure> {
     let text = strip_bom(text);
-    check_limits(text, OWN_SIZE_MAX)?;
+    check_limits(text, MAX_CONFIG_BYTES)?;
     let to_failure = |error| syntax_failure(text, &error);
 
     // Parsing into a plain value detects duplicate keys, which a typed map would silently overwrite.
@@ -140,7 +137,7 @@ mod tests {
 
     #[test]
     fn reads_every_document_and_drops_empty_ones() {
-        assert_eq!(documents("a: 1\n---\n---\nb: x\n---\n").unwrap().len(), 2);
+        assert_eq!(parse_documents("a: 1\n---\n---\nb: x\n---\n").unwrap().len(), 2);
     }
 
     #[test]
@@ -151,36 +148,36 @@ mod tests {
         let list =
             format!("apiVersion: v1\nitems:\n{}kind: List\nmetadata: {{}}\n", (0..5).map(item).collect::<String>());
         for text in [list.clone(), list.replace('\n', "\r\n"), format!("kind: B\n---\n{list}")] {
-            let found = dump(&text).unwrap();
+            let found = parse_kubectl_output(&text).unwrap();
             assert_eq!(found.last().unwrap()["metadata"]["name"], "a4");
             assert!(found.iter().all(|value| value["kind"] != "List") && found.len() >= 5);
         }
-        assert!(documents(&list).is_err());
+        assert!(parse_documents(&list).is_err());
     }
 
     #[test]
     fn ignores_a_byte_order_mark() {
-        assert_eq!(documents("\u{feff}a: 1\n").unwrap(), documents("a: 1\n").unwrap());
-        assert_eq!(parse::<Value>("\u{feff}a: 1\n").unwrap(), documents("a: 1\n").unwrap()[0]);
+        assert_eq!(parse_documents("\u{feff}a: 1\n").unwrap(), parse_documents("a: 1\n").unwrap());
+        assert_eq!(parse::<Value>("\u{feff}a: 1\n").unwrap(), parse_documents("a: 1\n").unwrap()[0]);
     }
 
     #[test]
     fn refuses_duplicate_keys_with_their_line() {
-        let error = documents("a: 1\na: 2\n").unwrap_err();
-        assert!(error.fact.contains("duplicate"), "{error}");
+        let error = parse_documents("a: 1\na: 2\n").unwrap_err();
+        assert!(error.message.contains("duplicate"), "{error}");
     }
 
     #[test]
     fn refuses_aliases_that_add_too_much_before_anything_expands_them() {
         let wide = format!("a: &a [{}]\nb: [{}]\n", vec!["x"; 2_000].join(", "), vec!["*a"; 2_000].join(", "));
         let expected = "line 2: aliases make it grow by more than 1 MiB";
-        assert_eq!(documents(&wide).unwrap_err().fact, expected);
-        assert_eq!(parse::<Value>(&wide).unwrap_err().fact, expected);
-        assert_eq!(check_aliases(&wide).unwrap_err().fact, expected);
+        assert_eq!(parse_documents(&wide).unwrap_err().message, expected);
+        assert_eq!(parse::<Value>(&wide).unwrap_err().message, expected);
+        assert_eq!(check_aliases(&wide).unwrap_err().message, expected);
     }
 
     #[test]
     fn refuses_excessive_nesting() {
-        assert!(documents(&"[".repeat(100_000)).is_err());
+        assert!(parse_documents(&"[".repeat(100_000)).is_err());
     }
 }

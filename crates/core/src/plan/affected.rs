@@ -1,13 +1,13 @@
 //! Finds the storages of a cluster that an incident affects. By default, these are all storages on the failed endpoint.
 
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
-use crate::model::name::nearest;
+use crate::model::name::closest_name;
 use crate::suggestion::{ArgumentValue, Hint};
 
-use super::request::{Request, Scope, Subject};
+use super::request::{PlanSubject, StageRequest, StorageScope};
 use super::schedule_name;
 
 /// The storages of one cluster that an incident affects.
@@ -25,14 +25,13 @@ impl AffectedSet {
 }
 
 /// Returns the endpoint of a storage of a cluster.
-// RENAME: storage_endpoint
-pub fn endpoint_of(cluster: &Cluster, storage: &str) -> Option<String> {
+pub fn storage_endpoint(cluster: &Cluster, storage: &str) -> Option<String> {
     cluster.backup.storages.get(storage).map(Storage::endpoint)
 }
 
 /// Returns the affected storages. Refuses if they are unused, or if binlogs would stay behind on their endpoint.
-pub(super) fn find_affected(request: &Request, subject: &Subject) -> Result<AffectedSet, Finding> {
-    let backup = &subject.bare.backup;
+pub(super) fn find_affected(request: &StageRequest, subject: &PlanSubject) -> Result<AffectedSet, Finding> {
+    let backup = &subject.without_overlay.backup;
     let storage = &subject.storage;
     let failed = backup.storages.get(storage).ok_or_else(|| missing_storage_finding(backup, storage))?;
     let endpoint = failed.endpoint();
@@ -43,8 +42,8 @@ pub(super) fn find_affected(request: &Request, subject: &Subject) -> Result<Affe
     };
     let is_affected = |name: &&String| backup.storages[*name].endpoint() == endpoint && shares_keys(name);
     let storages: Vec<String> = match request.scope {
-        Scope::OnlyStorage => vec![storage.clone()],
-        Scope::Endpoint => backup.storages.keys().filter(is_affected).cloned().collect(),
+        StorageScope::OnlyStorage => vec![storage.clone()],
+        StorageScope::Endpoint => backup.storages.keys().filter(is_affected).cloned().collect(),
     };
     if !storages.iter().any(|name| backup.uses(name)) {
         return Err(unused_storage_finding(&storages, backup, &subject.history));
@@ -55,18 +54,18 @@ pub(super) fn find_affected(request: &Request, subject: &Subject) -> Result<Affe
     Ok(affected)
 }
 
-fn missing_storage_finding(backup: &Backup, storage: &str) -> Finding {
+fn missing_storage_finding(backup: &BackupSpec, storage: &str) -> Finding {
     let names: Vec<&str> = backup.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
         return Finding::refuse("storage-missing", "the cluster has no backup storage, so there is nothing to move");
     }
 
     let message = format!("the cluster has no storage `{storage}`, only `{}`", names.join("`, `"));
-    let suggestion = ArgumentValue::known_or(nearest(storage, names), "NAME");
+    let suggestion = ArgumentValue::known_or(closest_name(storage, names), "NAME");
     Finding::refuse("storage-missing", message).hint(Hint::flag("--storage", suggestion))
 }
 
-fn unused_storage_finding(storages: &[String], backup: &Backup, history: &[Incident]) -> Finding {
+fn unused_storage_finding(storages: &[String], backup: &BackupSpec, history: &[Incident]) -> Finding {
     let used: Vec<&str> = backup.storages.keys().map(String::as_str).filter(|name| backup.uses(name)).collect();
     let alternatives = if used.is_empty() { String::new() } else { format!(", only `{}`", used.join("`, `")) };
 
@@ -75,8 +74,8 @@ fn unused_storage_finding(storages: &[String], backup: &Backup, history: &[Incid
     Finding::refuse("storage-unused", message).hint(Hint::flag("--storage", suggestion))
 }
 
-fn refuse_pitr_left_behind(action: Action, backup: &Backup, affected: &AffectedSet) -> Result<(), Finding> {
-    let Some(name) = backup.pitr_on() else { return Ok(()) };
+fn refuse_pitr_left_behind(action: Action, backup: &BackupSpec, affected: &AffectedSet) -> Result<(), Finding> {
+    let Some(name) = backup.active_pitr_storage() else { return Ok(()) };
     let is_on_endpoint = backup.storages.get(name).is_some_and(|storage| storage.endpoint() == affected.endpoint);
     if affected.contains(name) || !is_on_endpoint {
         return Ok(());
@@ -91,12 +90,12 @@ fn refuse_pitr_left_behind(action: Action, backup: &Backup, affected: &AffectedS
 }
 
 /// Returns the current storage of a schedule that an earlier incident moved away from `storages`.
-fn find_successor<'a>(storages: &[String], backup: &'a Backup, history: &[Incident]) -> Option<&'a str> {
+fn find_successor<'a>(storages: &[String], backup: &'a BackupSpec, history: &[Incident]) -> Option<&'a str> {
     let moved_names: Vec<&str> = history
         .iter()
         .flat_map(|incident| &incident.schedules)
-        .filter(|moved| storages.contains(&moved.storage_was))
-        .map(|moved| moved.was.as_str())
+        .filter(|moved| storages.contains(&moved.original_storage))
+        .map(|moved| moved.original_name.as_str())
         .collect();
     let moved = backup
         .schedules

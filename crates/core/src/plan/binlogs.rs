@@ -3,7 +3,7 @@
 //! A new incident takes over such a pause. Otherwise, nothing would turn PITR on again.
 
 use super::affected::AffectedSet;
-use super::request::Subject;
+use super::request::PlanSubject;
 use crate::model::incident::{Action, Incident, Stage};
 
 /// The storage that receives binlogs, or will receive them when PITR resumes.
@@ -23,8 +23,8 @@ enum CollectorState {
 
 impl<'a> BinlogDestination<'a> {
     /// Returns the destination before this incident, or `None` if the cluster does not use PITR.
-    pub(super) fn find(subject: &'a Subject) -> Option<Self> {
-        let pitr = &subject.bare.backup.pitr;
+    pub(super) fn find(subject: &'a PlanSubject) -> Option<Self> {
+        let pitr = &subject.without_overlay.backup.pitr;
         let storage = pitr.storage.as_deref()?;
         let paused_by: Vec<&Incident> =
             subject.history.iter().filter(|incident| has_paused_pitr(incident, storage)).collect();
@@ -52,6 +52,7 @@ impl<'a> BinlogDestination<'a> {
 
 /// Returns whether the incident paused PITR and left it pointing at `storage`. A buffer keeps the original storage.
 fn has_paused_pitr(incident: &Incident, storage: &str) -> bool {
-    let destination = if incident.action == Action::Buffer { &incident.pitr.storage_was } else { &incident.to.binlogs };
+    let destination =
+        if incident.action == Action::Buffer { &incident.pitr.original_storage } else { &incident.to.binlogs };
     incident.stage == Stage::Protect && incident.pitr.was_enabled && destination == storage
 }

@@ -7,16 +7,15 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::hints::again;
-use crate::model::backup::{Backup, Schedule, Storage};
+use super::hints::protect_command;
+use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 
 /// One change to `spec.backup`. `was` is the value before it, and `now` the value after it.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(tag = "kind", rename_all = "kebab-case")]
-// RENAME: BackupChange
-pub enum Change {
+pub enum BackupChange {
     AddStorage {
         name: String,
         value: Value,
@@ -57,11 +56,10 @@ pub enum StorageRole {
     Buffer,
 }
 
-impl Change {
+impl BackupChange {
     /// Returns a copy with `transform` applied to every string in its values, for redaction.
     #[must_use]
-    // RENAME: map_strings
-    pub fn with_texts(&self, transform: &dyn Fn(&str) -> String) -> Self {
+    pub fn map_strings(&self, transform: &dyn Fn(&str) -> String) -> Self {
         let mut changed = self.clone();
         match &mut changed {
             Self::RemoveStorage { .. } => {}
@@ -92,7 +90,11 @@ fn map_strings(value: &Value, transform: &dyn Fn(&str) -> String) -> Value {
 }
 
 /// Returns the changes that turn `before` into `after`.
-pub(super) fn diff_specs(before: &Backup, after: &Backup, incident: &Incident) -> Result<Vec<Change>, Finding> {
+pub(super) fn diff_specs(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+) -> Result<Vec<BackupChange>, Finding> {
     let mut changes = added_storages(before, after, incident);
     changes.extend(changed_storage_fields(before, after, incident)?);
     changes.extend(moved_schedules(before, after, incident)?);
@@ -101,14 +103,14 @@ pub(super) fn diff_specs(before: &Backup, after: &Backup, incident: &Incident) -
 }
 
 /// Returns the new storages, with the one for binlogs last.
-fn added_storages(before: &Backup, after: &Backup, incident: &Incident) -> Vec<Change> {
+fn added_storages(before: &BackupSpec, after: &BackupSpec, incident: &Incident) -> Vec<BackupChange> {
     let role = |name: &str, kind: &str| match kind {
         "filesystem" => StorageRole::Buffer,
         _ if name == incident.to.binlogs => StorageRole::Binlogs,
         _ => StorageRole::Backups,
     };
     let new = after.storages.values().filter(|storage| !before.storages.contains_key(&storage.name));
-    let add = |storage: &Storage| Change::AddStorage {
+    let add = |storage: &Storage| BackupChange::AddStorage {
         name: storage.name.clone(),
         value: storage.value.clone(),
         role: role(&storage.name, storage.kind()),
@@ -117,7 +119,11 @@ fn added_storages(before: &Backup, after: &Backup, incident: &Incident) -> Vec<C
     backups.into_iter().chain(binlogs).map(add).collect()
 }
 
-fn changed_storage_fields(before: &Backup, after: &Backup, incident: &Incident) -> Result<Vec<Change>, Finding> {
+fn changed_storage_fields(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+) -> Result<Vec<BackupChange>, Finding> {
     let mut changes = Vec::new();
     for (name, storage) in &before.storages {
         let Some(updated) = after.storages.get(name) else {
@@ -132,7 +138,7 @@ fn changed_storage_fields(before: &Backup, after: &Backup, incident: &Incident) 
                     &format!("`{}` of storage `{name}` is gone", path.join("/")),
                 ));
             };
-            changes.push(Change::SetStorageField { storage: name.clone(), field: path, was, now });
+            changes.push(BackupChange::SetStorageField { storage: name.clone(), field: path, was, now });
         }
     }
     Ok(changes)
@@ -175,21 +181,25 @@ fn diff_fields(before: &Value, after: &Value, path: &mut Vec<String>, difference
 }
 
 /// Compares the schedules by position, since their names can change.
-fn moved_schedules(before: &Backup, after: &Backup, incident: &Incident) -> Result<Vec<Change>, Finding> {
+fn moved_schedules(before: &BackupSpec, after: &BackupSpec, incident: &Incident) -> Result<Vec<BackupChange>, Finding> {
     if before.schedules.len() != after.schedules.len() {
         return Err(unexpected_difference(incident, "the number of schedules differs"));
     }
     let pairs = before.schedules.iter().zip(&after.schedules).filter(|(was, now)| was != now);
-    Ok(pairs.map(|(was, now)| Change::MoveSchedule { was: was.clone(), now: now.clone() }).collect())
+    Ok(pairs.map(|(was, now)| BackupChange::MoveSchedule { was: was.clone(), now: now.clone() }).collect())
 }
 
-fn changed_pitr_fields(before: &Backup, after: &Backup, incident: &Incident) -> Result<Vec<Change>, Finding> {
+fn changed_pitr_fields(
+    before: &BackupSpec,
+    after: &BackupSpec,
+    incident: &Incident,
+) -> Result<Vec<BackupChange>, Finding> {
     let mut fields = Vec::new();
     diff_fields(&before.pitr.value, &after.pitr.value, &mut Vec::new(), &mut fields);
     let change = |FieldDifference { path, was, now }| {
         let field = path.join("/");
         match (field.as_str(), now) {
-            ("enabled" | "storageName", Some(now)) => Ok(Change::SetPitr { field, was, now }),
+            ("enabled" | "storageName", Some(now)) => Ok(BackupChange::SetPitr { field, was, now }),
             _ => Err(unexpected_difference(incident, &format!("`{field}` of pitr differs"))),
         }
     };
@@ -202,5 +212,5 @@ fn unexpected_difference(incident: &Incident, difference: &str) -> Finding {
         "overlay-changed",
         format!("{difference} between the cluster with and without the overlay of this incident"),
     )
-    .hint(again(incident))
+    .hint(protect_command(incident))
 }

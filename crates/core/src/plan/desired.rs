@@ -3,20 +3,20 @@
 use serde_json::Value;
 
 use super::affected::AffectedSet;
-use super::changes::Change;
-use crate::model::backup::Backup;
+use super::changes::BackupChange;
+use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
-use crate::model::incident::{Incident, MovedSchedule, To};
+use crate::model::incident::{Incident, IncidentTarget, MovedSchedule};
 
 #[derive(Debug, Clone)]
 pub(super) struct DesiredState {
     pub affected: AffectedSet,
     /// The backup spec after the stage.
-    pub backup: Backup,
+    pub backup: BackupSpec,
     /// The content of `incident.yaml` after the stage.
     pub incident: Incident,
     /// The changes relative to the cluster without the overlay.
-    pub changes: Vec<Change>,
+    pub changes: Vec<BackupChange>,
 }
 
 /// A backup spec that is being edited, with the details that `incident.yaml` records about the edits.
@@ -24,11 +24,11 @@ pub(super) struct DesiredState {
 pub(super) struct BackupDraft {
     /// The raw `spec.backup`.
     pub block: Value,
-    pub to: To,
+    pub to: IncidentTarget,
     pub moved: Vec<MovedSchedule>,
 }
 
 /// Parses an edited `spec.backup`, and turns an error into a refusal.
-pub(super) fn parse_spec(block: &Value) -> Result<Backup, Finding> {
-    Backup::read(block).map_err(|failure| Finding::refuse("backup-block", failure.fact))
+pub(super) fn parse_spec(block: &Value) -> Result<BackupSpec, Finding> {
+    BackupSpec::from_value(block).map_err(|failure| Finding::refuse("backup-block", failure.message))
 }

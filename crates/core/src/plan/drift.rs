@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::hints::again;
+use super::hints::protect_command;
 use super::incident_id::next_id;
-use crate::model::backup::{Backup, Schedule};
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::suggestion::{Subcommand, SuggestedCommand};
@@ -14,7 +14,7 @@ use crate::suggestion::{Subcommand, SuggestedCommand};
 /// `history` has the incidents of the cluster. One of them may have moved the schedule back on purpose.
 pub fn find_returned_schedule<'a>(
     incident: &Incident,
-    backup: &'a Backup,
+    backup: &'a BackupSpec,
     history: &[Incident],
 ) -> Option<&'a Schedule> {
     let mut schedules = backup.schedules.iter();
@@ -22,14 +22,14 @@ pub fn find_returned_schedule<'a>(
 }
 
 /// Warns about each schedule that was added on the old storage after the incident moved the others.
-pub fn check_added_schedules(incident: &Incident, backup: &Backup, history: &[Incident]) -> Vec<Finding> {
+pub fn check_added_schedules(incident: &Incident, backup: &BackupSpec, history: &[Incident]) -> Vec<Finding> {
     let is_added =
         |schedule: &&Schedule| !is_recorded(incident, schedule) && is_on_old_storage(incident, schedule, history);
     let warn = |schedule: &Schedule| {
         let message = format!(
             "schedule `{}` of `{}` still writes to `{}`, which incident `{}` left",
             schedule.name,
-            incident.cluster.shown(),
+            incident.cluster.to_selector(),
             schedule.storage,
             incident.id
         );
@@ -40,8 +40,8 @@ pub fn check_added_schedules(incident: &Incident, backup: &Backup, history: &[In
 }
 
 /// Returns whether a resumed incident lost something that only stage protect sets.
-pub(super) fn needs_protect_again(incident: &Incident, backup: &Backup, history: &[Incident]) -> bool {
-    if incident.stage != Stage::Resume || history.iter().any(|later| later.moved_on_from(incident)) {
+pub(super) fn needs_protect_again(incident: &Incident, backup: &BackupSpec, history: &[Incident]) -> bool {
+    if incident.stage != Stage::Resume || history.iter().any(|later| later.supersedes(incident)) {
         return false;
     }
 
@@ -53,14 +53,14 @@ pub(super) fn needs_protect_again(incident: &Incident, backup: &Backup, history:
 }
 
 fn is_recorded(incident: &Incident, schedule: &Schedule) -> bool {
-    incident.schedules.iter().any(|moved| moved.was == schedule.name || moved.now == schedule.name)
+    incident.schedules.iter().any(|moved| moved.original_name == schedule.name || moved.new_name == schedule.name)
 }
 
 fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> bool {
     let has_moved_back = |other: &Incident| {
         other.opened_at > incident.opened_at
             && other.action != Action::Rotate
-            && other.homes().contains(&schedule.storage)
+            && other.destination_storages().contains(&schedule.storage)
     };
     incident.has_moved() && incident.from.storages.contains(&schedule.storage) && !history.iter().any(has_moved_back)
 }
@@ -68,17 +68,17 @@ fn is_on_old_storage(incident: &Incident, schedule: &Schedule, history: &[Incide
 /// Returns the command that moves an added schedule to where the others are.
 fn suggest_move(incident: &Incident, schedule: &Schedule, history: &[Incident]) -> SuggestedCommand {
     let mut latest = incident;
-    while let Some(later) = history.iter().find(|later| later.has_moved() && later.moved_on_from(latest)) {
+    while let Some(later) = history.iter().find(|later| later.has_moved() && later.supersedes(latest)) {
         latest = later;
     }
     if latest.id == incident.id && incident.stage == Stage::Protect {
-        return again(incident);
+        return protect_command(incident);
     }
 
     let taken: BTreeSet<&str> = history.iter().map(|other| other.id.as_str()).collect();
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--incident", next_id(&incident.id, &taken))
-        .flag("--cluster", incident.cluster.shown())
+        .flag("--cluster", incident.cluster.to_selector())
         .flag("--storage", &schedule.storage)
         .flag("--to", &latest.to.target)
         .optional_flag("--action", (incident.action == Action::Move).then_some("move"))

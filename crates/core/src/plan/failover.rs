@@ -6,25 +6,25 @@ mod entry;
 mod recorded_target;
 
 pub(crate) use entry::POD_FIELDS;
-pub use recorded_target::kept_target;
+pub use recorded_target::target_from_patch;
 use serde_json::{Value, json};
 
 use super::affected::AffectedSet;
 use super::binlogs::BinlogDestination;
 use super::desired::BackupDraft;
-use super::request::{Request, Subject};
+use super::request::{PlanSubject, StageRequest};
 use super::{retention, schedule_name};
 use crate::model::backup::{Schedule, Storage};
 use crate::model::cron;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, MovedSchedule};
-use crate::model::version::Rules;
+use crate::model::version::VersionRules;
 use crate::suggestion::{Hint, placeholder};
 
 /// Adds the target's storages to the draft, and points the affected schedules and binlogs at them.
 pub(super) fn move_to_target(
-    request: &Request,
-    subject: &Subject,
+    request: &StageRequest,
+    subject: &PlanSubject,
     affected: &AffectedSet,
     mut draft: BackupDraft,
 ) -> Result<BackupDraft, Finding> {
@@ -36,7 +36,7 @@ pub(super) fn move_to_target(
     refuse_same_endpoint(request.action, affected, target.name(), &cluster_target)?;
     target.name().clone_into(&mut draft.to.target);
 
-    let backup = &subject.bare.backup;
+    let backup = &subject.without_overlay.backup;
     let moved: Vec<&Schedule> =
         backup.schedules.iter().filter(|schedule| affected.contains(&schedule.storage)).collect();
     // Backups that start in the same second overwrite each other if they share a location (docs/operator.md 12.2).
@@ -72,11 +72,11 @@ fn refuse_same_endpoint(
 }
 
 /// Returns whether a moved schedule can start in the same minute as another one, or as a schedule already on `storage`.
-fn can_any_coincide(moved: &[&Schedule], subject: &Subject, storage: &str) -> bool {
-    let existing: Vec<&Schedule> = subject.bare.backup.schedules_on(storage).collect();
+fn can_any_coincide(moved: &[&Schedule], subject: &PlanSubject, storage: &str) -> bool {
+    let existing: Vec<&Schedule> = subject.without_overlay.backup.schedules_on(storage).collect();
     let has_overlap = |(index, schedule): (usize, &&Schedule)| {
         let others = moved[index + 1..].iter().chain(&existing);
-        others.into_iter().any(|other| cron::can_meet(&schedule.cron, &other.cron))
+        others.into_iter().any(|other| cron::can_coincide(&schedule.cron, &other.cron))
     };
     moved.iter().enumerate().any(has_overlap)
 }
@@ -84,14 +84,14 @@ fn can_any_coincide(moved: &[&Schedule], subject: &Subject, storage: &str) -> bo
 /// Adds a storage, or reuses an equivalent one with the same name.
 ///
 /// Fields that the operator's CRD lacks are dropped if that is harmless. The others stay, so that a guard refuses them.
-fn add_storage(block: &mut Value, entry: &Storage, rules: Rules) -> Result<(), Finding> {
+fn add_storage(block: &mut Value, entry: &Storage, rules: VersionRules) -> Result<(), Finding> {
     let storages = ensure_mapping(block, "storages");
     match storages.get(&entry.name) {
         None => {
             let mut value = entry.value.clone();
             let is_needed = |field: &str| field == entry.kind() || field == "verifyTLS" && !entry.verifies_tls();
             if let Some(fields) = value.as_object_mut() {
-                fields.retain(|field, _| rules.knows(field) || is_needed(field));
+                fields.retain(|field, _| rules.crd_has_field(field) || is_needed(field));
             }
             storages.insert(entry.name.clone(), value);
             Ok(())
@@ -108,7 +108,7 @@ fn add_storage(block: &mut Value, entry: &Storage, rules: Rules) -> Result<(), F
 fn is_equivalent(first: &Storage, second: &Storage) -> bool {
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
     first.kind() == second.kind()
-        && first.place() == second.place()
+        && first.location() == second.location()
         && first.credentials_secret() == second.credentials_secret()
         && first.verifies_tls() == second.verifies_tls()
         && ca(first) == ca(second)
@@ -119,8 +119,8 @@ fn is_equivalent(first: &Storage, second: &Storage) -> bool {
 ///
 /// In a planned move, the schedule keeps its name and retention, so that its old backups are pruned one by one.
 fn move_schedule(
-    request: &Request,
-    subject: &Subject,
+    request: &StageRequest,
+    subject: &PlanSubject,
     schedule: &Schedule,
     storage: &str,
     draft: &mut BackupDraft,
@@ -132,7 +132,7 @@ fn move_schedule(
         let original_name = schedule_name::original_name(&schedule.name, &subject.history);
         let new_name = schedule_name::name_during_incident(original_name, &request.incident);
         schedule_name::check_length(&schedule.name)?;
-        schedule_name::check_unused(&new_name, &subject.bare.backup, &subject.history)?;
+        schedule_name::check_unused(&new_name, &subject.without_overlay.backup, &subject.history)?;
         (original_name, new_name)
     };
     let mut original_retention = Value::Null;
@@ -149,23 +149,23 @@ fn move_schedule(
         }
     }
     draft.moved.push(MovedSchedule {
-        was: original_name.to_owned(),
-        now: new_name,
-        storage_was: schedule.storage.clone(),
-        retention_was: original_retention,
+        original_name: original_name.to_owned(),
+        new_name,
+        original_storage: schedule.storage.clone(),
+        original_retention,
     });
     Ok(())
 }
 
 /// Pauses point-in-time recovery and points it at the target if the binlogs must move. A buffer only pauses it.
 fn move_pitr(
-    request: &Request,
-    subject: &Subject,
+    request: &StageRequest,
+    subject: &PlanSubject,
     affected: &AffectedSet,
     cluster_target: &entry::ClusterTarget,
     draft: &mut BackupDraft,
 ) -> Result<(), Finding> {
-    let backup = &subject.bare.backup;
+    let backup = &subject.without_overlay.backup;
     let Some(binlogs) = BinlogDestination::find(subject) else { return Ok(()) };
     let must_move = binlogs.must_move(affected);
     if binlogs.is_enabled() && (request.action == Action::Buffer || must_move) {

@@ -1,43 +1,42 @@
 //! Commands that several findings suggest.
 
-use crate::model::incident::{Action, ClusterName, Incident, Stage};
+use crate::model::incident::{Action, Incident, IncidentCluster, Stage};
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand, placeholder};
 
 /// Returns the command that proposes stage protect of an incident again. The incident records its storage and target.
-// RENAME: protect_command
-pub fn again(incident: &Incident) -> SuggestedCommand {
+pub fn protect_command(incident: &Incident) -> SuggestedCommand {
     let has_new_secret = incident.action == Action::Rotate && !incident.to.target.is_empty();
 
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--incident", &incident.id)
-        .flag("--cluster", incident.cluster.shown())
+        .flag("--cluster", incident.cluster.to_selector())
         .optional_flag("--credentials-secret", has_new_secret.then_some(&incident.to.target))
 }
 
 /// Returns the command that proposes the current stage of an incident again, which restores its overlay.
 pub fn repair_command(incident: &Incident) -> SuggestedCommand {
     if incident.stage == Stage::Protect {
-        return again(incident);
+        return protect_command(incident);
     }
 
     SuggestedCommand::leeward(Subcommand::Propose)
         .flag("--incident", &incident.id)
         .flag("--stage", incident.stage.as_str())
-        .flag("--cluster", incident.cluster.shown())
+        .flag("--cluster", incident.cluster.to_selector())
         .optional_flag("--confirmed-backup", incident.confirmed_backup.as_ref())
 }
 
 /// Returns the command that opens a new incident to move backups from a buffer of volumes to S3.
 pub(super) fn leave_buffer_command(buffer: &Incident) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Propose)
-        .flag("--cluster", buffer.cluster.shown())
+        .flag("--cluster", buffer.cluster.to_selector())
         .flag("--storage", ArgumentValue::known_or(buffer.to.storages.first(), "STORAGE"))
         .flag("--to", placeholder("TARGET"))
 }
 
-pub(super) fn test_backup_command(incident_id: &str, cluster: &ClusterName) -> SuggestedCommand {
+pub(super) fn test_backup_command(incident_id: &str, cluster: &IncidentCluster) -> SuggestedCommand {
     SuggestedCommand::leeward(Subcommand::Verify)
         .flag("--incident", incident_id)
-        .flag("--cluster", cluster.shown())
+        .flag("--cluster", cluster.to_selector())
         .switch("--test-backup")
 }

@@ -10,8 +10,7 @@ use crate::model::incident::{Action, Incident};
 use crate::model::name::{INCIDENT_ID_MAX, IncidentId};
 
 /// Returns the newest incident with this action and endpoint.
-// RENAME: find_open_incident
-pub fn open_incident<'a>(
+pub fn find_open_incident<'a>(
     known: impl Iterator<Item = &'a Incident>,
     action: Action,
     endpoint: &str,
@@ -21,8 +20,7 @@ pub fn open_incident<'a>(
 }
 
 /// Returns `<storage>-<MMDD>` for the UTC date, shortened to fit. If that is taken, `-2`, `-3` and so on is appended.
-// RENAME: generate_incident_id
-pub fn incident_id(storage: &str, now: Timestamp, taken: &BTreeSet<String>) -> Result<IncidentId, Failure> {
+pub fn generate_incident_id(storage: &str, now: Timestamp, taken: &BTreeSet<String>) -> Result<IncidentId, Failure> {
     let day = now.to_zoned(TimeZone::UTC).strftime("%m%d").to_string();
     let lower = storage.to_ascii_lowercase();
     let sanitized: String = lower.chars().map(|c| if c.is_ascii_alphanumeric() { c } else { '-' }).collect();
@@ -73,7 +71,7 @@ mod tests {
     fn names_an_incident_after_storage_and_day() {
         let now: Timestamp = "2026-11-22T10:00:00Z".parse().unwrap();
         let id = |storage: &str, taken: &[&str]| {
-            incident_id(storage, now, &taken.iter().map(|id| (*id).to_owned()).collect()).unwrap().to_string()
+            generate_incident_id(storage, now, &taken.iter().map(|id| (*id).to_owned()).collect()).unwrap().to_string()
         };
         assert_eq!(id("minio-a", &[]), "minio-a-1122");
         assert_eq!(id("minio-a", &["minio-a-1122", "minio-a-1122-2"]), "minio-a-1122-3");

@@ -24,28 +24,28 @@ mod tests;
 
 use serde::Serialize;
 
-pub use affected::endpoint_of;
-pub use changes::{Change, StorageRole};
+pub use affected::storage_endpoint;
+pub use changes::{BackupChange, StorageRole};
 pub use drift::{check_added_schedules, find_returned_schedule};
 pub(crate) use failover::POD_FIELDS;
-pub use failover::kept_target;
-pub use guard::shared_root::{Instance, check_instances, describe_instances};
-pub use hints::{again, repair_command};
-pub use incident_id::{incident_id, open_incident};
-pub use request::{LeftStorage, Proof, Request, Returned, Scope, Subject};
+pub use failover::target_from_patch;
+pub use guard::shared_root::{ClusterInstance, check_instances, describe_instances};
+pub use hints::{protect_command, repair_command};
+pub use incident_id::{find_open_incident, generate_incident_id};
+pub use request::{BackupProof, PlanSubject, PriorStorageFailure, StageRequest, StorageRecovery, StorageScope};
 pub use stage::cleanup::keep_storages;
 
 use desired::DesiredState;
 use guard::{GuardContext, PlanFinding};
 
 use crate::lifecycle::IncidentState;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::name::IncidentId;
 use crate::model::target::Target;
-use crate::model::version::Rules;
+use crate::model::version::VersionRules;
 
 /// The plan for one cluster.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -53,18 +53,18 @@ pub struct ClusterPlan {
     /// The cluster without this incident's overlay.
     pub cluster: Cluster,
     /// The operator version and `crVersion` that the plan is for.
-    pub rules: Rules,
+    pub rules: VersionRules,
     /// The new content of `incident.yaml`, or `None` if the stage could not be planned.
     pub incident: Option<Incident>,
     /// The state of the incident after the merge, or `None` if the stage could not be planned.
     #[serde(skip)]
     pub state: Option<IncidentState>,
     /// All changes of the overlay, in the order of its patch.
-    pub changes: Vec<Change>,
+    pub changes: Vec<BackupChange>,
     /// The changes that the merge causes. They differ from `changes` if the base has an earlier stage.
-    pub effect: Vec<Change>,
+    pub effect: Vec<BackupChange>,
     /// The backup spec after the merge.
-    pub desired: Backup,
+    pub desired: BackupSpec,
     pub findings: Vec<Finding>,
 }
 
@@ -80,10 +80,10 @@ pub struct Plan {
 
 impl ClusterPlan {
     /// Returns a plan that leaves the cluster unchanged.
-    fn refused(subject: Subject, refusal: Finding) -> Self {
+    fn refused(subject: PlanSubject, refusal: Finding) -> Self {
         Self {
-            desired: subject.bare.backup.clone(),
-            cluster: subject.bare,
+            desired: subject.without_overlay.backup.clone(),
+            cluster: subject.without_overlay,
             rules: subject.rules,
             incident: None,
             state: None,
@@ -106,7 +106,7 @@ impl Plan {
 }
 
 /// Plans the requested stage for each subject. `others` are the repository's remaining clusters, for conflict checks.
-pub fn plan(request: &Request, subjects: Vec<Subject>, others: &[Cluster]) -> Plan {
+pub fn plan(request: &StageRequest, subjects: Vec<PlanSubject>, others: &[Cluster]) -> Plan {
     let targets: Vec<Option<Target>> = subjects.iter().map(|subject| subject.target.clone()).collect();
     let mut clusters: Vec<ClusterPlan> = subjects.into_iter().map(|subject| plan_cluster(request, subject)).collect();
     if matches!(request.stage, Stage::Protect | Stage::Resume) {
@@ -128,7 +128,7 @@ pub fn plan(request: &Request, subjects: Vec<Subject>, others: &[Cluster]) -> Pl
 }
 
 /// Plans one cluster. A refusal becomes a finding instead of an error, so that the other clusters are still reported.
-fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
+fn plan_cluster(request: &StageRequest, subject: PlanSubject) -> ClusterPlan {
     let desired = match stage::desired_state(request, &subject) {
         Ok(desired) => desired,
         Err(refusal) => return ClusterPlan::refused(subject, refusal),
@@ -137,10 +137,10 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
     let effect = merge_effect(request.stage, &subject.current.backup, &desired);
 
     // Point-in-time recovery is not paused if the user's own manifests have turned it off since.
-    let is_pitr_enabled = desired.backup.pitr.enabled || !subject.bare.backup.pitr.enabled;
+    let is_pitr_enabled = desired.backup.pitr.enabled || !subject.without_overlay.backup.pitr.enabled;
     let state = IncidentState::at_stage(&desired.incident, request.stage, is_pitr_enabled);
     ClusterPlan {
-        cluster: subject.bare,
+        cluster: subject.without_overlay,
         rules: subject.rules,
         incident: Some(desired.incident),
         state: Some(state),
@@ -151,7 +151,7 @@ fn plan_cluster(request: &Request, subject: Subject) -> ClusterPlan {
     }
 }
 
-fn check_cluster(request: &Request, subject: &Subject, desired: &DesiredState) -> Vec<Finding> {
+fn check_cluster(request: &StageRequest, subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
     let mut findings = match request.stage {
         Stage::Protect | Stage::Resume => guard::check(&GuardContext { request, subject, desired }),
         Stage::Failback => stage::failback::check(subject, desired),
@@ -159,7 +159,7 @@ fn check_cluster(request: &Request, subject: &Subject, desired: &DesiredState) -
     };
     if subject.incident_in_base.is_some() && matches!(request.stage, Stage::Resume | Stage::Cleanup) {
         let history: Vec<Incident> = subject.history.iter().chain([&desired.incident]).cloned().collect();
-        for incident in subject.below.iter().chain([&desired.incident]) {
+        for incident in subject.underlying_incidents.iter().chain([&desired.incident]) {
             findings.extend(check_added_schedules(incident, &desired.backup, &history));
         }
     }
@@ -168,7 +168,7 @@ fn check_cluster(request: &Request, subject: &Subject, desired: &DesiredState) -
 }
 
 /// Returns the changes from the `current` spec in the base to the desired one.
-fn merge_effect(stage: Stage, current: &Backup, desired: &DesiredState) -> Vec<Change> {
+fn merge_effect(stage: Stage, current: &BackupSpec, desired: &DesiredState) -> Vec<BackupChange> {
     if let Ok(effect) = changes::diff_specs(current, &desired.backup, &desired.incident) {
         return effect;
     }
@@ -177,7 +177,7 @@ fn merge_effect(stage: Stage, current: &Backup, desired: &DesiredState) -> Vec<C
     // the removals are already in effect.
     let mut effect = desired.changes.clone();
     if stage == Stage::Cleanup {
-        effect.retain(|change| matches!(change, Change::RemoveStorage { .. }));
+        effect.retain(|change| matches!(change, BackupChange::RemoveStorage { .. }));
     }
     effect
 }

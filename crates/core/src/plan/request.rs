@@ -10,22 +10,21 @@ use crate::discovery::Owner;
 use crate::failure::Failure;
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, Cause, Incident, Stage};
+use crate::model::incident::{Action, Incident, IncidentCause, Stage};
 use crate::model::name::IncidentId;
 use crate::model::target::Target;
-use crate::model::version::Rules;
+use crate::model::version::VersionRules;
 
 /// The settings that apply to all clusters of a plan.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: StageRequest
-pub struct Request {
+pub struct StageRequest {
     pub action: Action,
     pub stage: Stage,
     pub incident: IncidentId,
     /// When the incident was opened, RFC 3339.
     pub opened_at: String,
-    pub cause: Cause,
-    pub scope: Scope,
+    pub cause: IncidentCause,
+    pub scope: StorageScope,
     /// Overrides the number of backups that each moved schedule keeps.
     pub retention: Option<u32>,
     /// A Backup that succeeded on the target, according to the user.
@@ -38,8 +37,7 @@ pub struct Request {
 
 /// The storages that count as affected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: StorageScope
-pub enum Scope {
+pub enum StorageScope {
     /// Every storage on the same endpoint.
     Endpoint,
     /// Only the selected storage.
@@ -48,11 +46,9 @@ pub enum Scope {
 
 /// A cluster to plan for, with all facts that planning needs.
 #[derive(Debug, Clone)]
-// RENAME: PlanSubject
-pub struct Subject {
+pub struct PlanSubject {
     /// The cluster without this incident's overlay.
-    // RENAME: without_overlay
-    pub bare: Cluster,
+    pub without_overlay: Cluster,
     /// The cluster in the base revision, including this incident's overlay if it is merged.
     pub current: Cluster,
     /// The storage that failed.
@@ -60,12 +56,10 @@ pub struct Subject {
     /// `None` for a rotation.
     pub target: Option<Target>,
     /// The names of all targets in `leeward.yaml`, for suggestions.
-    // RENAME: target_names
-    pub targets: Vec<String>,
+    pub target_names: Vec<String>,
     /// The path of the work tree's `leeward.yaml`, if it defines the target and the base revision does not.
-    // RENAME: local_config_path
-    pub own_config: Option<String>,
-    pub rules: Rules,
+    pub local_config_path: Option<String>,
+    pub rules: VersionRules,
     /// The Flux or Argo CD objects that deploy the root.
     pub owners: Vec<Owner>,
     /// The names of the Secrets that the root's build produces in the cluster's namespace.
@@ -75,51 +69,42 @@ pub struct Subject {
     /// The Secrets that the build produces in another namespace, as (name, namespace).
     pub foreign_secrets: Vec<(String, String)>,
     /// Whether another namespace of the root has a cluster of this name.
-    // RENAME: has_name_clash
-    pub has_namesake: bool,
+    pub has_name_clash: bool,
     /// Whether the user declared that the new binlog location is empty.
-    // RENAME: is_binlog_location_empty
-    pub has_empty_binlog_place: bool,
+    pub is_binlog_location_empty: bool,
     /// This incident, if a stage of it is already merged.
     pub incident_in_base: Option<Incident>,
     /// Other incidents of this cluster in the base.
     pub history: Vec<Incident>,
     /// For stage `cleanup`: the earlier incidents that this one builds on. They end with it.
-    // RENAME: underlying_incidents
-    pub below: Vec<Incident>,
+    pub underlying_incidents: Vec<Incident>,
     /// For stages `resume` and `failback`: the evidence that the destination works.
-    pub proof: Proof,
+    pub proof: BackupProof,
     /// The storages that failed in other open incidents.
-    // RENAME: failed_storages
-    pub left: Vec<LeftStorage>,
+    pub failed_storages: Vec<PriorStorageFailure>,
     /// For stage `cleanup`: the number of Backups on each storage, or `None` if they were not read.
-    // RENAME: backup_counts
-    pub held: Option<BTreeMap<String, usize>>,
+    pub backup_counts: Option<BTreeMap<String, usize>>,
     /// The reason why `backup_counts` is missing although an API server was selected.
     pub backups_unknown: Option<Failure>,
     /// For stage `failback`: the Backups on the failed storages that are being deleted.
-    // RENAME: terminating_backups
-    pub ending: Vec<String>,
+    pub terminating_backups: Vec<String>,
 }
 
 /// A storage that failed in an incident that is still open.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: PriorStorageFailure
-pub struct LeftStorage {
+pub struct PriorStorageFailure {
     /// The canonical `host:port`.
     pub endpoint: String,
     /// `None` if the bucket is no longer in Git. It then matches any bucket.
     pub bucket: Option<String>,
     /// The id of the incident.
     pub incident: String,
-    // RENAME: recovery
-    pub returned: Returned,
+    pub recovery: StorageRecovery,
 }
 
 /// The evidence that a failed storage works again.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: StorageRecovery
-pub enum Returned {
+pub enum StorageRecovery {
     Unproven,
     /// The user says that this Backup succeeded there.
     Claimed(String),
@@ -127,10 +112,9 @@ pub enum Returned {
     Seen(String),
 }
 
-impl LeftStorage {
+impl PriorStorageFailure {
     /// Returns whether `storage` has the same endpoint and bucket, regardless of its name.
-    // RENAME: matches
-    pub fn is_at(&self, storage: &Storage) -> bool {
+    pub fn matches(&self, storage: &Storage) -> bool {
         let is_bucket = self.bucket.is_none() || self.bucket.as_deref() == storage.bucket();
         storage.endpoint() == self.endpoint && is_bucket
     }
@@ -138,11 +122,9 @@ impl LeftStorage {
 
 /// The evidence that a backup succeeded on the storage that a stage switches to.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: BackupProof
-pub enum Proof {
+pub enum BackupProof {
     /// Nothing was checked. The user may still name a Backup with `--confirmed-backup`.
-    // RENAME: Unchecked
-    Word,
+    Unchecked,
     /// A verdict that `leeward verify` saved shows a successful Backup.
     Verdict {
         backup: String,
@@ -153,18 +135,15 @@ pub enum Proof {
     /// The API server shows a successful Backup.
     Seen { backup: String, storage: String },
     /// The check found no suitable Backup.
-    Refuted {
-        // RENAME: message
-        fact: String,
-    },
+    Refuted { message: String },
 }
 
-impl Proof {
+impl BackupProof {
     /// Returns the name of the successful Backup.
     pub fn backup(&self) -> Option<&str> {
         match self {
             Self::Verdict { backup, .. } | Self::Seen { backup, .. } => Some(backup),
-            Self::Word | Self::Refuted { .. } => None,
+            Self::Unchecked | Self::Refuted { .. } => None,
         }
     }
 }

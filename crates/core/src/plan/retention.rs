@@ -6,11 +6,11 @@
 use serde_json::{Map, Value, json};
 
 use super::desired::DesiredState;
-use super::request::Subject;
+use super::request::PlanSubject;
 use crate::model::backup::Schedule;
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident};
-use crate::model::version::Rules;
+use crate::model::version::VersionRules;
 
 /// A buffer keeps few backups, because each one takes a volume (docs/operator.md 3).
 const DEFAULT_BUFFER_RETENTION: u32 = 2;
@@ -19,18 +19,25 @@ const DEFAULT_BUFFER_RETENTION: u32 = 2;
 pub(super) fn restore_after_buffer(schedule: &mut Map<String, Value>, history: &[Incident]) {
     let buffers = history.iter().filter(|incident| incident.action == Action::Buffer);
     let has_name = |name: &str| schedule.get("name").is_some_and(|current| current == name);
-    let Some(moved) = buffers.flat_map(|buffer| &buffer.schedules).find(|moved| has_name(&moved.now)) else { return };
+    let Some(moved) = buffers.flat_map(|buffer| &buffer.schedules).find(|moved| has_name(&moved.new_name)) else {
+        return;
+    };
     schedule.retain(|field, _| field != "retention" && field != "keep");
-    if !moved.retention_was.is_null() {
-        let field = if moved.retention_was.is_number() { "keep" } else { "retention" };
-        schedule.insert(field.to_owned(), moved.retention_was.clone());
+    if !moved.original_retention.is_null() {
+        let field = if moved.original_retention.is_number() { "keep" } else { "retention" };
+        schedule.insert(field.to_owned(), moved.original_retention.clone());
     }
 }
 
 /// Writes the retention in the form that the operator supports. `requested` overrides the number of backups.
-pub(super) fn set_retention(schedule: &mut Map<String, Value>, action: Action, requested: Option<u32>, rules: Rules) {
+pub(super) fn set_retention(
+    schedule: &mut Map<String, Value>,
+    action: Action,
+    requested: Option<u32>,
+    rules: VersionRules,
+) {
     let requested = requested.or((action == Action::Buffer).then_some(DEFAULT_BUFFER_RETENTION));
-    if rules.knows("retention") {
+    if rules.crd_has_field("retention") {
         write_retention_block(schedule, action, requested);
     } else if let Some(count) = requested {
         schedule.insert("keep".to_owned(), json!(count));
@@ -55,9 +62,9 @@ fn write_retention_block(schedule: &mut Map<String, Value>, action: Action, requ
 }
 
 /// Warns that old backups are pruned again after a failback, because the schedules get their original names back.
-pub(super) fn check_pruning_resumes(subject: &Subject, desired: &DesiredState) -> Option<Finding> {
+pub(super) fn check_pruning_resumes(subject: &PlanSubject, desired: &DesiredState) -> Option<Finding> {
     let resumes_pruning =
-        |schedule: &&Schedule| subject.current.backup.schedule(&schedule.name).is_none() && schedule.keeps().1;
+        |schedule: &&Schedule| subject.current.backup.schedule(&schedule.name).is_none() && schedule.retention().1;
     let names: Vec<&str> =
         desired.backup.schedules.iter().filter(resumes_pruning).map(|schedule| schedule.name.as_str()).collect();
     let message = format!(
@@ -73,7 +80,7 @@ mod tests {
     use crate::model::version::Version;
 
     fn with_retention(schedule: &Value, action: Action, requested: Option<u32>, version: &str) -> Value {
-        let rules = Rules::new(Some(Version::parse(version).unwrap()), None).unwrap();
+        let rules = VersionRules::new(Some(Version::parse(version).unwrap()), None).unwrap();
         let mut schedule = schedule.as_object().unwrap().clone();
         set_retention(&mut schedule, action, requested, rules);
         Value::Object(schedule)

@@ -8,23 +8,23 @@ use serde_json::{Value, json};
 use super::affected::AffectedSet;
 use super::binlogs::BinlogDestination;
 use super::desired::BackupDraft;
-use super::request::{Request, Subject};
+use super::request::{PlanSubject, StageRequest};
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
-use crate::model::incident::{REVISION_ANNOTATION, To};
+use crate::model::incident::{IncidentTarget, REVISION_ANNOTATION};
 
 pub(super) fn rotate_keys(
-    request: &Request,
-    subject: &Subject,
+    request: &StageRequest,
+    subject: &PlanSubject,
     affected: &AffectedSet,
     draft: BackupDraft,
 ) -> Result<BackupDraft, Finding> {
-    let failed = &subject.bare.backup.storages[&subject.storage];
+    let failed = &subject.without_overlay.backup.storages[&subject.storage];
     let Some(old_secret) = failed.credentials_secret() else {
         let message = format!("storage `{}` has no Secret: its keys come from the node's role", failed.name);
         return Err(Finding::refuse("secret-absent", message));
     };
-    let to = To { storages: affected.storages.clone(), ..draft.to };
+    let to = IncidentTarget { storages: affected.storages.clone(), ..draft.to };
     match request.new_secret.as_deref() {
         Some(new_secret) if new_secret != old_secret => {
             Ok(switch_secret(subject, affected, new_secret, BackupDraft { to, ..draft }))
@@ -35,12 +35,12 @@ pub(super) fn rotate_keys(
 
 /// Restarts the binlog collector, if it is affected, by changing an annotation on its storage.
 fn restart_collector(
-    request: &Request,
-    subject: &Subject,
+    request: &StageRequest,
+    subject: &PlanSubject,
     affected: &AffectedSet,
     mut draft: BackupDraft,
 ) -> BackupDraft {
-    if let Some(storage) = subject.bare.backup.pitr_on().filter(|name| affected.contains(name)) {
+    if let Some(storage) = subject.without_overlay.backup.active_pitr_storage().filter(|name| affected.contains(name)) {
         let entry = &mut draft.block["storages"][storage];
         if !entry.get("annotations").is_some_and(Value::is_object) {
             entry["annotations"] = json!({});
@@ -51,8 +51,13 @@ fn restart_collector(
 }
 
 /// Points the affected storages at the new Secret, and pauses PITR if it uses one of them.
-fn switch_secret(subject: &Subject, affected: &AffectedSet, new_secret: &str, mut draft: BackupDraft) -> BackupDraft {
-    let kind = |name: &str| subject.bare.backup.storages.get(name).map(Storage::kind).unwrap_or_default();
+fn switch_secret(
+    subject: &PlanSubject,
+    affected: &AffectedSet,
+    new_secret: &str,
+    mut draft: BackupDraft,
+) -> BackupDraft {
+    let kind = |name: &str| subject.without_overlay.backup.storages.get(name).map(Storage::kind).unwrap_or_default();
     for name in &affected.storages {
         draft.block["storages"][name][kind(name)]["credentialsSecret"] = json!(new_secret);
     }

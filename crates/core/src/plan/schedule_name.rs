@@ -3,7 +3,7 @@
 //! Retention counts backups by schedule name across all storages (docs/operator.md 5). Under its old name, a moved
 //! schedule would prune the backups on the failed storage.
 
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
 use crate::model::incident::Incident;
 use crate::model::name::{IncidentId, SCHEDULE_NAME_MAX};
@@ -12,7 +12,11 @@ use crate::suggestion::{Hint, placeholder};
 /// Returns the name a schedule had before any incident.
 pub(super) fn original_name<'a>(name: &'a str, history: &'a [Incident]) -> &'a str {
     let moved = history.iter().flat_map(|incident| &incident.schedules);
-    moved.filter(|schedule| schedule.now == name).map(|schedule| schedule.was.as_str()).next().unwrap_or(name)
+    moved
+        .filter(|schedule| schedule.new_name == name)
+        .map(|schedule| schedule.original_name.as_str())
+        .next()
+        .unwrap_or(name)
 }
 
 /// Returns `<original>-<incident>`, shortened to fit.
@@ -36,9 +40,9 @@ pub(super) fn shorten_name(name: &str, limit: usize) -> String {
 }
 
 /// Returns the names that existing backups can have: those of the current schedules and those in other incidents.
-fn used_names<'a>(backup: &'a Backup, history: &'a [Incident]) -> Vec<&'a str> {
+fn used_names<'a>(backup: &'a BackupSpec, history: &'a [Incident]) -> Vec<&'a str> {
     let moved = history.iter().flat_map(|incident| &incident.schedules);
-    let moved = moved.flat_map(|schedule| [schedule.was.as_str(), schedule.now.as_str()]);
+    let moved = moved.flat_map(|schedule| [schedule.original_name.as_str(), schedule.new_name.as_str()]);
     backup.schedules.iter().map(|schedule| schedule.name.as_str()).chain(moved).collect()
 }
 
@@ -55,7 +59,7 @@ pub(super) fn check_length(name: &str) -> Result<(), Finding> {
 }
 
 /// Refuses a new name that is taken.
-pub(super) fn check_unused(name: &str, backup: &Backup, history: &[Incident]) -> Result<(), Finding> {
+pub(super) fn check_unused(name: &str, backup: &BackupSpec, history: &[Incident]) -> Result<(), Finding> {
     if used_names(backup, history).contains(&name) {
         let message = format!(
             "schedule name `{name}` is taken: the operator prunes by name, and would delete backups on both storages"

@@ -1,18 +1,18 @@
 //! The data that the previews of all objects in one root share.
 
 use super::controller::RootController;
-use super::shared::Shared;
-use super::{Deployed, Options};
-use crate::model::live::Live;
+use super::shared::SharedPreviewData;
+use super::{PreviewOptions, RootChange};
+use crate::model::live::LiveData;
 use crate::model::object::ObjectId;
 
 /// A root with its controller and the state of the cluster.
 pub(crate) struct RootContext<'a> {
-    pub(crate) root: &'a Deployed,
+    pub(crate) root: &'a RootChange,
     pub(crate) controller: &'a RootController,
-    pub(crate) live: &'a Live,
-    pub(crate) options: &'a Options,
-    pub(crate) shared: &'a Shared<'a>,
+    pub(crate) live: &'a LiveData,
+    pub(crate) options: &'a PreviewOptions,
+    pub(crate) shared: &'a SharedPreviewData<'a>,
     /// The objects of the root at the head commit.
     pub(crate) after: &'a [ObjectId],
 }

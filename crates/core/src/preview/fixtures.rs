@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 
-use super::controller::controller;
-use super::{Action, ApplyMethod, Deployed, Merged, Options, RootPreview, SecretReading, preview};
-use crate::model::live::{Live, Reading};
+use super::controller::find_controller;
+use super::{ApplyMethod, MergeTarget, ObjectAction, PreviewOptions, RootChange, RootPreview, SecretReading, preview};
+use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 
@@ -37,8 +37,7 @@ pub(crate) fn owner(method: ApplyMethod) -> Value {
 }
 
 /// Returns the `fieldsV1` for a value, without identifying and generated fields.
-// RENAME: fields_v1
-pub(crate) fn fields(value: &Value) -> Value {
+pub(crate) fn fields_v1(value: &Value) -> Value {
     match value {
         Value::Object(map) if !map.is_empty() => {
             let skip =
@@ -46,7 +45,7 @@ pub(crate) fn fields(value: &Value) -> Value {
             let mut all: serde_json::Map<String, Value> = map
                 .iter()
                 .filter(|(key, _)| !skip(key))
-                .map(|(key, value)| (format!("f:{key}"), fields(value)))
+                .map(|(key, value)| (format!("f:{key}"), fields_v1(value)))
                 .collect();
             all.insert(".".into(), json!({}));
             Value::Object(all)
@@ -80,19 +79,17 @@ pub(crate) fn applied(manifest: &Value, method: ApplyMethod) -> Value {
     }
     live["metadata"]["uid"] = "1".into();
     live["metadata"]["managedFields"] = json!([
-        {"manager": manager, "operation": operation, "time": "2026-11-01T00:00:00Z", "fieldsV1": fields(&live)}]);
+        {"manager": manager, "operation": operation, "time": "2026-11-01T00:00:00Z", "fieldsV1": fields_v1(&live)}]);
     live
 }
 
-// RENAME: default_options
-pub(crate) fn options() -> Options {
-    Options { secrets: SecretReading::NotRead, operator: None, merged: Merged::default() }
+pub(crate) fn default_options() -> PreviewOptions {
+    PreviewOptions { secrets: SecretReading::NotRead, operator: None, merge_target: MergeTarget::default() }
 }
 
-// RENAME: changed_root
-pub(crate) fn root(before: &[&Value], after: &[&Value]) -> Deployed {
+pub(crate) fn changed_root(before: &[&Value], after: &[&Value]) -> RootChange {
     let objects = |values: &[&Value]| values.iter().map(|value| Object::new((*value).clone())).collect();
-    Deployed {
+    RootChange {
         path: RepoPath::parse("pxc").unwrap(),
         before: objects(before),
         after: objects(after),
@@ -102,19 +99,22 @@ pub(crate) fn root(before: &[&Value], after: &[&Value]) -> Deployed {
 }
 
 /// Returns the state of a cluster that contains `objects` and their `owner`.
-// RENAME: live_state
-pub(crate) fn live(objects: &[Value], owner: Value) -> Live {
-    let mut live = Live::default();
+pub(crate) fn live_state(objects: &[Value], owner: Value) -> LiveData {
+    let mut live = LiveData::default();
     for value in objects.iter().cloned().chain([owner]) {
-        live.objects.insert(Object::new(value.clone()).id, Reading::Found(value));
+        live.objects.insert(Object::new(value.clone()).id, ReadResult::Found(value));
     }
     live
 }
 
 /// Previews a root whose owner in Git uses `method`.
-// RENAME: run_preview
-pub(crate) fn previewed(root_change: &Deployed, live: &Live, method: ApplyMethod, options: &Options) -> RootPreview {
-    let controller = controller(&[owner(method)], live, root_change, None);
+pub(crate) fn run_preview(
+    root_change: &RootChange,
+    live: &LiveData,
+    method: ApplyMethod,
+    options: &PreviewOptions,
+) -> RootPreview {
+    let controller = find_controller(&[owner(method)], live, root_change, None);
     assert_eq!(controller.method, method);
     preview(root_change, &controller, live, options)
 }
@@ -122,10 +122,9 @@ pub(crate) fn previewed(root_change: &Deployed, live: &Live, method: ApplyMethod
 pub(crate) const METHODS: [ApplyMethod; 3] = [ApplyMethod::Flux, ApplyMethod::ArgoCd, ApplyMethod::ArgoCdSsa];
 
 /// Returns whether any object is created, changed or deleted, or has drifted.
-// RENAME: has_differences
-pub(crate) fn differs(preview: &RootPreview) -> bool {
+pub(crate) fn has_differences(preview: &RootPreview) -> bool {
     preview.objects.iter().any(|object| {
-        let acts = matches!(object.action, Action::Create | Action::Change | Action::Delete);
+        let acts = matches!(object.action, ObjectAction::Create | ObjectAction::Change | ObjectAction::Delete);
         acts || [&object.intended, &object.effective, &object.drift].iter().any(|changes| !changes.is_empty())
     })
 }

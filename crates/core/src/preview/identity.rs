@@ -6,10 +6,10 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 
-use super::Deployed;
+use super::RootChange;
 use super::api_server::builtin::TABLES;
-use crate::model::live::{Live, Reading};
-use crate::model::object::{Key, ObjectId};
+use crate::model::live::{LiveData, ReadResult};
+use crate::model::object::{ObjectId, UnversionedKey};
 
 /// The manifests of one object before and after the change.
 #[derive(Debug, Clone, Copy)]
@@ -33,10 +33,9 @@ pub(crate) fn is_built_in(id: &ObjectId) -> bool {
 
 /// Pairs the manifests of both commits, in the order of the base commit followed by new objects.
 /// Their namespaces must already be resolved with `resolve_namespaces`.
-// RENAME: pair_manifests
-pub(crate) fn pairs(root_change: &Deployed) -> Vec<ManifestPair<'_>> {
+pub(crate) fn pair_manifests(root_change: &RootChange) -> Vec<ManifestPair<'_>> {
     let mut pairs: Vec<ManifestPair<'_>> = Vec::new();
-    let mut indexes: HashMap<Key<&str>, usize> = HashMap::new();
+    let mut indexes: HashMap<UnversionedKey<&str>, usize> = HashMap::new();
     for object in &root_change.before {
         indexes.entry(object.id.key()).or_insert(pairs.len());
         pairs.push(ManifestPair { id: &object.id, before: Some(&object.value), after: None });
@@ -53,8 +52,7 @@ pub(crate) fn pairs(root_change: &Deployed) -> Vec<ManifestPair<'_>> {
 }
 
 /// Looks up the result of reading an object, falling back to other API versions.
-// RENAME: find_reading
-pub(crate) fn reading<'a>(live: &'a Live, id: &ObjectId) -> Option<&'a Reading> {
+pub(crate) fn find_reading<'a>(live: &'a LiveData, id: &ObjectId) -> Option<&'a ReadResult> {
     let by_key = || live.objects.iter().find(|(other, _)| is_same(other, id)).map(|(_, reading)| reading);
     // If Git leaves the namespace to the controller, the result may be stored under an ID without one.
     let id_without_namespace = ObjectId { namespace: None, ..id.clone() };
@@ -64,12 +62,12 @@ pub(crate) fn reading<'a>(live: &'a Live, id: &ObjectId) -> Option<&'a Reading> 
 }
 
 /// Returns whether a result that is stored without a namespace can belong to `id`.
-fn matches_namespace(reading: &Reading, id: &ObjectId) -> bool {
+fn matches_namespace(reading: &ReadResult, id: &ObjectId) -> bool {
     match reading {
-        Reading::Found(value) => {
+        ReadResult::Found(value) => {
             let namespace = value.pointer("/metadata/namespace").and_then(Value::as_str);
             namespace.is_none() || namespace == id.namespace.as_deref()
         }
-        Reading::Absent(_) | Reading::Unread(_) => true,
+        ReadResult::Absent(_) | ReadResult::Unread(_) => true,
     }
 }

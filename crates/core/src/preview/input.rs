@@ -38,8 +38,7 @@ impl ApplyMethod {
 
 /// The built objects of a root, before and after the proposed change.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: RootChange
-pub struct Deployed {
+pub struct RootChange {
     pub path: RepoPath,
     /// The objects at the base commit. Empty if the root is new.
     pub before: Vec<Object>,
@@ -62,19 +61,16 @@ pub enum SecretReading {
 
 /// Settings that apply to all roots of a preview.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: PreviewOptions
-pub struct Options {
+pub struct PreviewOptions {
     pub secrets: SecretReading,
     /// The operator version. Selects an embedded schema if the cluster's schema was not read.
     pub operator: Option<String>,
-    // RENAME: merge_target
-    pub merged: Merged,
+    pub merge_target: MergeTarget,
 }
 
 /// The branch and repository that the change will be merged into.
 #[derive(Debug, Clone, Default, PartialEq)]
-// RENAME: MergeTarget
-pub struct Merged {
+pub struct MergeTarget {
     /// `None` if the base is not a branch.
     pub branch: Option<String>,
     /// Whether this is the remote's default branch, if known.

@@ -36,11 +36,11 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-pub use controller::namespaces::placed;
-pub use controller::related::beside_wanted;
-pub use controller::target::is_elsewhere;
-pub use controller::{RootController, controller, controllers_wanted};
-pub use input::{ApplyMethod, Deployed, Merged, Options, SecretReading};
-pub use outcome::{Action, Basis, Change, ObjectPreview, RootPreview, Unsure};
-pub use root::{objects_sent, objects_wanted, preview, preview_among};
-pub use shared::Shared;
+pub use controller::namespaces::resolve_namespaces;
+pub use controller::related::related_object_to_read;
+pub use controller::target::is_different_owner;
+pub use controller::{RootController, controller_objects_to_read, find_controller};
+pub use input::{ApplyMethod, MergeTarget, PreviewOptions, RootChange, SecretReading};
+pub use outcome::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview, UnsureField};
+pub use root::{objects_to_dry_run, objects_to_read, preview, preview_among};
+pub use shared::SharedPreviewData;

@@ -5,15 +5,14 @@ use serde_json::Value;
 
 use super::input::ApplyMethod;
 use crate::model::finding::Finding;
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 
 /// The effect of the merge on an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
-// RENAME: ObjectAction
-pub enum Action {
+pub enum ObjectAction {
     Create,
     Change,
     Delete,
@@ -36,8 +35,7 @@ pub enum Basis {
 
 /// A field that differs. A list counts as one field, because its items have no stable path.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-// RENAME: FieldChange
-pub struct Change {
+pub struct FieldChange {
     /// RFC 6901 pointer to the field.
     pub pointer: String,
     /// The path for display, such as `spec.backup.storages.minio-b`.
@@ -55,8 +53,7 @@ pub struct Change {
 
 /// A field whose outcome cannot be predicted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-// RENAME: UnsureField
-pub struct Unsure {
+pub struct UnsureField {
     /// RFC 6901 pointer to the field.
     pub pointer: String,
     /// The path for display.
@@ -69,47 +66,43 @@ pub struct Unsure {
 pub struct ObjectPreview {
     /// The object's ID, with its namespace resolved.
     pub id: ObjectId,
-    pub action: Action,
+    pub action: ObjectAction,
     /// Why the action is unknown, or an error that did not prevent the prediction, such as a failed dry run.
-    pub trouble: Option<Trouble>,
+    pub trouble: Option<RequestError>,
     pub basis: Basis,
     /// Changes from the base commit to the head commit.
-    pub intended: Vec<Change>,
+    pub intended: Vec<FieldChange>,
     /// Changes from the base commit to the live object, except defaults and fields that operators add.
-    pub drift: Vec<Change>,
+    pub drift: Vec<FieldChange>,
     /// Changes to the live object when the controller applies the head commit.
-    pub effective: Vec<Change>,
-    pub unsure: Vec<Unsure>,
+    pub effective: Vec<FieldChange>,
+    pub unsure: Vec<UnsureField>,
     /// Notes and warnings for the reviewer.
     pub findings: Vec<Finding>,
 }
 
-impl Change {
+impl FieldChange {
     /// Converts a change that may not happen.
-    // RENAME: into_unsure
-    pub(crate) fn unsure(self, why: &str) -> Unsure {
-        Unsure { pointer: self.pointer, path: self.path, why: why.to_owned() }
+    pub(crate) fn into_unsure(self, why: &str) -> UnsureField {
+        UnsureField { pointer: self.pointer, path: self.path, why: why.to_owned() }
     }
 
     /// Returns the strings to redact, apart from the two values.
-    // RENAME: texts_mut
-    pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
+    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         [&mut self.pointer, &mut self.path].into_iter().chain(&mut self.by)
     }
 }
 
 impl ObjectPreview {
-    // RENAME: changes_mut
-    pub fn changes(&mut self) -> impl Iterator<Item = &mut Change> {
+    pub fn changes_mut(&mut self) -> impl Iterator<Item = &mut FieldChange> {
         self.intended.iter_mut().chain(&mut self.drift).chain(&mut self.effective)
     }
 
     /// Returns the strings to redact, apart from those in changes.
-    // RENAME: texts_mut
-    pub fn texts(&mut self) -> impl Iterator<Item = &mut String> {
+    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
         let unsure = self.unsure.iter_mut().flat_map(|field| [&mut field.pointer, &mut field.path, &mut field.why]);
-        let findings = self.findings.iter_mut().flat_map(Finding::texts);
-        self.trouble.iter_mut().flat_map(Trouble::texts).chain(unsure).chain(findings)
+        let findings = self.findings.iter_mut().flat_map(Finding::texts_mut);
+        self.trouble.iter_mut().flat_map(RequestError::texts_mut).chain(unsure).chain(findings)
     }
 }
 
@@ -125,7 +118,7 @@ pub struct RootPreview {
     /// The Kustomization or Application that deploys the root, such as `Kustomization flux-system/pxc`.
     pub owner: Option<String>,
     /// Why the live owner, or a related object such as its source or project, was not read.
-    pub trouble: Option<Trouble>,
+    pub trouble: Option<RequestError>,
     /// Notes and warnings about the whole root, such as a suspended owner or settings that leeward does not evaluate.
     pub findings: Vec<Finding>,
     /// The objects of both commits, and those that remain only in the controller's inventory.

@@ -7,12 +7,17 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::api_server::client_side_apply;
-use super::controller::{controller, desired};
+use super::controller::{desired, find_controller};
 use super::diff::normalize;
-use super::fixtures::{METHODS, applied, differs, fields, kustomization, live, options, owner, previewed, root};
+use super::fixtures::{
+    METHODS, applied, changed_root, default_options, fields_v1, has_differences, kustomization, live_state, owner,
+    run_preview,
+};
 use super::object::prediction;
-use super::{Action, ApplyMethod, Options, RootController, RootPreview, SecretReading, diff, preview, schema};
-use crate::model::live::{Absence, Live, Reading, Reason, Trouble};
+use super::{
+    ApplyMethod, ObjectAction, PreviewOptions, RootController, RootPreview, SecretReading, diff, preview, schema,
+};
+use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
 
 /// Generates nested values. Maps draw from few keys, so that two values often overlap.
@@ -39,11 +44,10 @@ pub(crate) fn thing(spec: &Value) -> Value {
 }
 
 /// Merges `spec` into a live object, and records `manager` as the owner of those fields.
-// RENAME: with_spec_edit
-pub(crate) fn touched(mut live: Value, manager: &str, operation: &str, spec: &Value) -> Value {
+pub(crate) fn with_spec_edit(mut live: Value, manager: &str, operation: &str, spec: &Value) -> Value {
     let before = live.clone();
-    live = client_side_apply::three_way(&Value::Null, &json!({"spec": spec}), &live, None);
-    let fields = fields(&json!({"spec": spec}));
+    live = client_side_apply::three_way_merge(&Value::Null, &json!({"spec": spec}), &live, None);
+    let fields = fields_v1(&json!({"spec": spec}));
     let entry = json!({"manager": manager, "operation": operation, "time": "2026-11-20T08:00:00Z", "fieldsV1": fields});
     live["metadata"]["managedFields"].as_array_mut().unwrap().push(entry);
     assert!(live != before);
@@ -64,8 +68,8 @@ pub(crate) fn any_manager() -> impl Strategy<Value = (&'static str, &'static str
 /// Predicts the object after the controller has applied `manifest`.
 fn predict_apply(controller: &RootController, manifest: &Value, live: &Value) -> Value {
     let id = Object::new(manifest.clone()).id;
-    let schema = schema::Schema::unknown();
-    let sent = desired::sent(manifest, &id, controller, Some(live)).value;
+    let schema = schema::KindSchema::unknown();
+    let sent = desired::desired_object(manifest, &id, controller, Some(live)).value;
     let input = prediction::ApplyInput { id: &id, before: Some(&sent), sent: &sent, live, schema: &schema, controller };
     prediction::predict(&input).value
 }
@@ -95,11 +99,11 @@ proptest! {
     fn unchanged_manifest_gives_an_empty_preview(spec in any_spec()) {
         let manifest = thing(&spec);
         for method in METHODS {
-            let live = live(&[applied(&manifest, method)], owner(method));
-            let preview = previewed(&root(&[&manifest], &[&manifest]), &live, method, &options());
+            let live = live_state(&[applied(&manifest, method)], owner(method));
+            let preview = run_preview(&changed_root(&[&manifest], &[&manifest]), &live, method, &default_options());
             let object = &preview.objects[0];
-            prop_assert_eq!((object.action, object.trouble.clone()), (Action::Unchanged, None));
-            prop_assert!(!differs(&preview), "{:?}", object);
+            prop_assert_eq!((object.action, object.trouble.clone()), (ObjectAction::Unchanged, None));
+            prop_assert!(!has_differences(&preview), "{:?}", object);
             prop_assert_eq!(&object.findings, &[]);
         }
     }
@@ -113,16 +117,16 @@ proptest! {
         for method in METHODS {
             let mut object = applied(&before, method);
             if object["spec"] != manual {
-                let changed = touched(object.clone(), manager, operation, &manual);
+                let changed = with_spec_edit(object.clone(), manager, operation, &manual);
                 object = if changed["spec"] == object["spec"] { object } else { changed };
             }
-            let reading = live(&[object.clone()], owner(method));
-            let root_change = root(&[&before], &[&after]);
-            let controller = controller(&[owner(method)], &reading, &root_change, None);
+            let reading = live_state(&[object.clone()], owner(method));
+            let root_change = changed_root(&[&before], &[&after]);
+            let controller = find_controller(&[owner(method)], &reading, &root_change, None);
             let once = record_apply(method, &after, predict_apply(&controller, &after, &object));
             let twice = predict_apply(&controller, &after, &once);
-            let schema = schema::Schema::unknown();
-            let changes = diff::differences(&normalize::comparable(&once), &normalize::comparable(&twice), &schema.root);
+            let schema = schema::KindSchema::unknown();
+            let changes = diff::differences(&normalize::normalized(&once), &normalize::normalized(&twice), &schema.root);
             prop_assert_eq!(changes, vec![], "{:?}", method);
         }
     }
@@ -132,8 +136,8 @@ proptest! {
         let before = thing(&before);
         let after = thing(&after);
         for method in METHODS {
-            let live = live(&[applied(&before, method)], owner(method));
-            let preview = previewed(&root(&[&before], &[&after]), &live, method, &options());
+            let live = live_state(&[applied(&before, method)], owner(method));
+            let preview = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
             let object = &preview.objects[0];
             prop_assert_eq!(object.intended.is_empty(), object.effective.is_empty(), "{:?} {:?}", method, object);
             prop_assert_eq!(&object.findings, &[], "{:?}", method);
@@ -143,20 +147,20 @@ proptest! {
     #[test]
     fn unread_object_is_never_reported_as_unchanged(before in any_spec(), after in any_spec(), reason in 0_usize..8) {
         let reasons = [
-            Reason::Forbidden, Reason::Unauthorized, Reason::Conflict, Reason::Rejected, Reason::Unreachable,
-            Reason::TimedOut, Reason::CannotTell, Reason::NotAsked,
+            ErrorReason::Forbidden, ErrorReason::Unauthorized, ErrorReason::Conflict, ErrorReason::Rejected, ErrorReason::Unreachable,
+            ErrorReason::TimedOut, ErrorReason::CannotTell, ErrorReason::NotAsked,
         ];
         let before = thing(&before);
         let after = thing(&after);
         let id = Object::new(before.clone()).id;
         for method in METHODS {
-            let unread = Reading::Unread(Trouble::new(reasons[reason], "no"));
-            for root_change in [root(&[&before], &[&after]), root(&[&before], &[]), root(&[], &[&after])] {
-                let mut live = live(&[], owner(method));
+            let unread = ReadResult::Unread(RequestError::new(reasons[reason], "no"));
+            for root_change in [changed_root(&[&before], &[&after]), changed_root(&[&before], &[]), changed_root(&[], &[&after])] {
+                let mut live = live_state(&[], owner(method));
                 live.objects.insert(id.clone(), unread.clone());
-                let preview = previewed(&root_change, &live, method, &options());
+                let preview = run_preview(&root_change, &live, method, &default_options());
                 let object = &preview.objects[0];
-                prop_assert_eq!(object.action, Action::CannotTell);
+                prop_assert_eq!(object.action, ObjectAction::CannotTell);
                 prop_assert_eq!(object.trouble.as_ref().map(|error| error.reason), Some(reasons[reason]));
                 prop_assert_eq!(preview.has_failure(), reasons[reason].is_failure());
             }
@@ -167,27 +171,27 @@ proptest! {
     fn settings_that_were_not_read_are_never_taken_for_the_live_ones(
         before in any_spec(), after in any_spec(), reason in 0_usize..4, is_failed in any::<bool>(),
     ) {
-        let reasons = [Reason::Forbidden, Reason::Unreachable, Reason::TimedOut, Reason::CannotTell];
-        let reason = if is_failed { reasons[reason] } else { Reason::NotAsked };
+        let reasons = [ErrorReason::Forbidden, ErrorReason::Unreachable, ErrorReason::TimedOut, ErrorReason::CannotTell];
+        let reason = if is_failed { reasons[reason] } else { ErrorReason::NotAsked };
         let before = thing(&before);
         let after = thing(&after);
         for method in METHODS {
-            let mut live = live(&[applied(&before, method)], owner(method));
-            let unread = || Reading::Unread(Trouble::new(reason, "no answer"));
+            let mut live = live_state(&[applied(&before, method)], owner(method));
+            let unread = || ReadResult::Unread(RequestError::new(reason, "no answer"));
             live.objects.insert(Object::new(owner(method)).id, unread());
             live.objects.insert(argocd_cm(), unread());
-            let kept = previewed(&root(&[&before], &[&after]), &live, method, &options());
-            let removed = previewed(&root(&[&before], &[]), &live, method, &options());
+            let kept = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
+            let removed = run_preview(&changed_root(&[&before], &[]), &live, method, &default_options());
             for preview in [&kept, &removed] {
                 prop_assert_eq!(preview.trouble.as_ref().map(|error| error.reason), Some(reason));
                 prop_assert_eq!(preview.has_failure(), is_failed);
                 prop_assert!(preview.findings.iter().any(|finding| finding.id == "owner-not-read"));
             }
-            prop_assert_eq!(removed.objects[0].action, Action::CannotTell);
-            prop_assert!(kept.objects[0].action != Action::CannotTell);
+            prop_assert_eq!(removed.objects[0].action, ObjectAction::CannotTell);
+            prop_assert!(kept.objects[0].action != ObjectAction::CannotTell);
             // The tracking method is inferred from a live object. Without one, it has to be assumed.
-            live.objects.insert(Object::new(before.clone()).id, Reading::Absent(Absence::Object));
-            let created = previewed(&root(&[], &[&after]), &live, method, &options());
+            live.objects.insert(Object::new(before.clone()).id, ReadResult::Absent(Absence::Object));
+            let created = run_preview(&changed_root(&[], &[&after]), &live, method, &default_options());
             let is_assumed = |preview: &RootPreview| preview.findings.iter().any(|finding| finding.id == "tracking-assumed");
             prop_assert_eq!((is_assumed(&kept), is_assumed(&created)), (false, !method.is_flux()));
         }
@@ -198,24 +202,24 @@ proptest! {
         let secrets = [old.trim().to_owned(), new.trim().to_owned(), manual.trim().to_owned()];
         prop_assume!(secrets.iter().all(|secret| secret.len() >= 8));
         let modes = [SecretReading::NotRead, SecretReading::Metadata, SecretReading::KeyedDigest(vec![7; 32])];
-        let options = Options { secrets: modes[mode].clone(), ..options() };
+        let options = PreviewOptions { secrets: modes[mode].clone(), ..default_options() };
         let objects = |secret: &str| secret_objects(secret);
         for method in METHODS {
             let before = objects(&secrets[0]);
             let after = objects(&secrets[1]);
-            let mut reading = Live::default();
+            let mut reading = LiveData::default();
             for (base, manual) in before.iter().zip(objects(&secrets[2])) {
                 let mut live = applied(base, method);
                 live["spec"] = manual["spec"].clone();
                 live["data"] = manual["data"].clone();
-                reading.objects.insert(Object::new(live.clone()).id, Reading::Found(live));
+                reading.objects.insert(Object::new(live.clone()).id, ReadResult::Found(live));
             }
-            let root_change = root(&before.iter().collect::<Vec<_>>(), &after.iter().collect::<Vec<_>>());
+            let root_change = changed_root(&before.iter().collect::<Vec<_>>(), &after.iter().collect::<Vec<_>>());
             // An error from a webhook can quote a secret that it received earlier.
-            let read_error = Trouble::new(Reason::CannotTell, format!("a webhook said `{}`", secrets[2])).hint(secrets[2].clone());
-            let outputs = [Reading::Found(owner(method)), Reading::Unread(read_error)].map(|owner_reading| {
+            let read_error = RequestError::new(ErrorReason::CannotTell, format!("a webhook said `{}`", secrets[2])).hint(secrets[2].clone());
+            let outputs = [ReadResult::Found(owner(method)), ReadResult::Unread(read_error)].map(|owner_reading| {
                 reading.objects.insert(Object::new(owner(method)).id, owner_reading);
-                let preview = previewed(&root_change, &reading, method, &options);
+                let preview = run_preview(&root_change, &reading, method, &options);
                 format!("{preview:?} {}", serde_json::to_string(&preview).unwrap())
             });
             for (secret, output) in secrets.iter().flat_map(|secret| outputs.iter().map(move |output| (secret, output))) {
@@ -237,20 +241,21 @@ fn argocd_cm() -> ObjectId {
 #[test]
 fn distinguishes_an_absent_owner_from_an_unread_one() {
     let manifest = thing(&json!({"a": 1}));
-    let outcome_with = |reading: Option<Reading>| {
-        let mut live = live(&[applied(&manifest, ApplyMethod::Flux)], kustomization());
+    let outcome_with = |reading: Option<ReadResult>| {
+        let mut live = live_state(&[applied(&manifest, ApplyMethod::Flux)], kustomization());
         live.objects.remove(&Object::new(kustomization()).id);
         live.objects.extend(reading.map(|reading| (Object::new(kustomization()).id, reading)));
-        let preview = previewed(&root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &options());
-        (preview.has_failure(), preview.findings.iter().map(|finding| finding.fact.clone()).collect::<Vec<_>>())
+        let preview =
+            run_preview(&changed_root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &default_options());
+        (preview.has_failure(), preview.findings.iter().map(|finding| finding.message.clone()).collect::<Vec<_>>())
     };
     let git = "assuming its settings from Git, the live ones may differ";
-    let forbidden = Reading::Unread(Trouble::new(Reason::Forbidden, "no right"));
+    let forbidden = ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no right"));
     let id = "`Kustomization flux-system/pxc`";
     assert_eq!(outcome_with(Some(forbidden)), (true, vec![format!("{id} was not read (no right): {git}")]));
     assert_eq!(outcome_with(None), (false, vec![format!("{id} was not read (not requested): {git}")]));
     let absent = format!("{id} is not in the cluster: assuming its settings from Git");
-    assert_eq!(outcome_with(Some(Reading::Absent(Absence::Object))), (false, vec![absent]));
+    assert_eq!(outcome_with(Some(ReadResult::Absent(Absence::Object))), (false, vec![absent]));
 }
 
 /// Returns objects that contain `secret` as Secret data, in a template and in an environment variable.
@@ -262,7 +267,7 @@ fn secret_objects(secret: &str) -> Vec<Value> {
         }
         value
     };
-    let data = json!({"key": normalize::encoded(secret.as_bytes())});
+    let data = json!({"key": normalize::encode_base64(secret.as_bytes())});
     let template = json!({"target": {"template": {"data": {"key": secret}}}});
     let env =
         json!({"env": [{"name": "AWS_SECRET_ACCESS_KEY", "value": secret}], "note": format!("uses {secret} here")});
@@ -274,7 +279,7 @@ fn secret_objects(secret: &str) -> Vec<Value> {
 }
 
 fn encodings(secret: &str) -> Vec<String> {
-    vec![secret.to_owned(), normalize::encoded(secret.as_bytes()), crate::model::percent::segment(secret)]
+    vec![secret.to_owned(), normalize::encode_base64(secret.as_bytes()), crate::model::percent::encode_segment(secret)]
 }
 
 #[test]
@@ -287,15 +292,15 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
     let after = thing(&json!({"a": {"happen": "change"}}));
     let mut owner = kustomization();
     owner["spec"]["ignore"] = json!([{"paths": ["/spec/a/happen"]}]);
-    let mut reading = live(&[applied(&before, ApplyMethod::Flux)], owner.clone());
+    let mut reading = live_state(&[applied(&before, ApplyMethod::Flux)], owner.clone());
     let id = Object::new(secret("x")).id;
-    reading.objects.insert(id, Reading::Unread(Trouble::new(Reason::NotAsked, "no")));
+    reading.objects.insert(id, ReadResult::Unread(RequestError::new(ErrorReason::NotAsked, "no")));
     let words = ["happen", "manual", "change", "intended", "leaves"].map(secret);
     for word in &words {
-        let root_change = root(&[&before, word], &[&after, word]);
-        let controller = controller(&[owner.clone()], &reading, &root_change, None);
-        let preview = preview(&root_change, &controller, &reading, &options());
-        let message = &preview.objects[0].findings[0].fact;
+        let root_change = changed_root(&[&before, word], &[&after, word]);
+        let controller = find_controller(&[owner.clone()], &reading, &root_change, None);
+        let preview = preview(&root_change, &controller, &reading, &default_options());
+        let message = &preview.objects[0].findings[0].message;
         assert!(message.contains("` will not change: "), "{message}");
         let value = word["stringData"]["key"].as_str().unwrap();
         assert!(!format!("{:?}", preview.objects[0].intended).contains(&format!("\"{value}\"")), "{preview:?}");
@@ -306,16 +311,16 @@ fn secret_that_is_a_common_word_does_not_garble_messages() {
 fn a_changed_secret_shows_as_changed() {
     let before = &secret_objects("open sesame one")[0];
     let after = &secret_objects("open sesame two")[0];
-    let live = live(&[applied(before, ApplyMethod::Flux)], kustomization());
-    let digest = Options { secrets: SecretReading::KeyedDigest(vec![7; 32]), ..options() };
-    let preview = previewed(&root(&[before], &[after]), &live, ApplyMethod::Flux, &digest);
+    let live = live_state(&[applied(before, ApplyMethod::Flux)], kustomization());
+    let digest = PreviewOptions { secrets: SecretReading::KeyedDigest(vec![7; 32]), ..default_options() };
+    let preview = run_preview(&changed_root(&[before], &[after]), &live, ApplyMethod::Flux, &digest);
     let object = &preview.objects[0];
-    assert_eq!(object.action, Action::Change);
+    assert_eq!(object.action, ObjectAction::Change);
     assert_eq!(object.effective.len(), 2);
     assert!(object.effective.iter().all(|change| change.before.is_some() && change.before != change.after));
-    let preview = previewed(&root(&[before], &[after]), &live, ApplyMethod::Flux, &options());
+    let preview = run_preview(&changed_root(&[before], &[after]), &live, ApplyMethod::Flux, &default_options());
     let object = &preview.objects[0];
-    assert_eq!((object.action, object.effective.len()), (Action::CannotTell, 0));
+    assert_eq!((object.action, object.effective.len()), (ObjectAction::CannotTell, 0));
     let values: Vec<_> =
         object.intended.iter().map(|finding| (finding.before.clone(), finding.after.clone())).collect();
     assert_eq!(values, vec![(Some(json!("*** (before)")), Some(json!("*** (after)"))); 2]);

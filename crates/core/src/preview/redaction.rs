@@ -7,9 +7,9 @@ use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::Value;
 use sha2::Sha256;
 
-use super::diff::field_path::within;
+use super::diff::field_path::is_within;
 use super::phrases;
-use super::{Change, ObjectPreview, SecretReading};
+use super::{FieldChange, ObjectPreview, SecretReading};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 use crate::redact::{REDACTED, Redactor};
@@ -22,43 +22,38 @@ pub(crate) struct PreviewRedactor {
 
 impl PreviewRedactor {
     /// Collects the secrets in `objects`.
-    // RENAME: from_objects
-    pub(crate) fn of<'a>(objects: impl Iterator<Item = &'a Value>, secrets: &SecretReading) -> Self {
+    pub(crate) fn from_objects<'a>(objects: impl Iterator<Item = &'a Value>, secrets: &SecretReading) -> Self {
         let key = if let SecretReading::KeyedDigest(key) = secrets { Some(key.clone()) } else { None };
-        Self { redactor: Redactor::of(objects), key }
+        Self { redactor: Redactor::from_objects(objects), key }
     }
 
     /// Redacts messages, but keeps leeward's fixed phrases readable.
-    // RENAME: redact_messages
-    pub(crate) fn texts<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
-        texts.for_each(|text| *text = self.redactor.sentence(text, phrases::ALL));
+    pub(crate) fn redact_messages<'a>(&self, texts: impl Iterator<Item = &'a mut String>) {
+        texts.for_each(|text| *text = self.redactor.redact_except(text, phrases::ALL));
     }
 
-    // RENAME: redact_findings
-    pub(crate) fn findings(&self, findings: &mut [Finding]) {
-        self.texts(findings.iter_mut().flat_map(Finding::texts));
+    pub(crate) fn redact_findings(&self, findings: &mut [Finding]) {
+        self.redact_messages(findings.iter_mut().flat_map(Finding::texts_mut));
     }
 
-    // RENAME: redact_object
-    pub(crate) fn object(&self, object: &mut ObjectPreview) {
+    pub(crate) fn redact_object(&self, object: &mut ObjectPreview) {
         let id = object.id.clone();
-        object.changes().for_each(|change| self.change(&id, change));
-        self.texts(object.texts());
+        object.changes_mut().for_each(|change| self.redact_change(&id, change));
+        self.redact_messages(object.texts_mut());
     }
 
     /// Redacts a change. If both sides then look the same, they are labelled `(before)` and `(after)`.
-    // RENAME: redact_change
-    pub(crate) fn change(&self, id: &ObjectId, change: &mut Change) {
+    pub(crate) fn redact_change(&self, id: &ObjectId, change: &mut FieldChange) {
         let is_secret = is_secret_field(id, &change.pointer);
         let is_changed = change.before != change.after;
         for value in [&mut change.before, &mut change.after].into_iter().flatten() {
-            *value = if is_secret { self.redact_entirely(value) } else { self.redactor.value(value) };
+            *value = if is_secret { self.redact_entirely(value) } else { self.redactor.redact_json(value) };
         }
         if is_changed && change.before.is_some() && change.before == change.after {
             label_redacted(&mut change.before, "before");
             label_redacted(&mut change.after, "after");
         }
-        change.texts().for_each(|text| *text = self.redactor.text(text));
+        change.texts_mut().for_each(|text| *text = self.redactor.redact(text));
     }
 
     /// Redacts every text and number in a value of a Secret.
@@ -102,14 +97,15 @@ fn label_redacted(value: &mut Option<Value>, side: &str) {
 
 /// Returns whether a field holds the data of a Secret, or of a template for one.
 fn is_secret_field(id: &ObjectId, pointer: &str) -> bool {
-    let overlaps_any = |outer: &[&str]| outer.iter().any(|outer| within(pointer, outer) || within(outer, pointer));
+    let overlaps_any =
+        |outer: &[&str]| outer.iter().any(|outer| is_within(pointer, outer) || is_within(outer, pointer));
     match (id.group.as_str(), id.kind.as_str()) {
         _ if id.is_secret() => overlaps_any(&["/data", "/stringData"]) || pointer.is_empty(),
         ("external-secrets.io", _) => {
-            overlaps_any(&["/spec/target/template/data"]) && within(pointer, "/spec/target/template")
+            overlaps_any(&["/spec/target/template/data"]) && is_within(pointer, "/spec/target/template")
         }
         ("bitnami.com", "SealedSecret") => {
-            overlaps_any(&["/spec/template/data", "/spec/template/stringData"]) && within(pointer, "/spec/template")
+            overlaps_any(&["/spec/template/data", "/spec/template/stringData"]) && is_within(pointer, "/spec/template")
         }
         _ => false,
     }
@@ -124,7 +120,7 @@ mod tests {
     #[test]
     fn redacts_a_secret_word_everywhere_except_in_fixed_phrases() {
         let secret = json!({"apiVersion": "v1", "kind": "Secret", "stringData": {"a": "change", "b": "x moves"}});
-        let redactor = PreviewRedactor::of([&secret].into_iter(), &SecretReading::NotRead);
+        let redactor = PreviewRedactor::from_objects([&secret].into_iter(), &SecretReading::NotRead);
         for (message, expected) in [
             (
                 "`spec.change` will not change: another field manager owns it",
@@ -135,8 +131,8 @@ mod tests {
             ("x moves to the root `a`", "*** to the root `a`"),
         ] {
             let mut findings = [Finding::note("x", message)];
-            redactor.findings(&mut findings);
-            assert_eq!(findings[0].fact, expected);
+            redactor.redact_findings(&mut findings);
+            assert_eq!(findings[0].message, expected);
         }
     }
 }

@@ -6,38 +6,43 @@ use super::argocd::project;
 use super::context::RootContext;
 use super::controller::RootController;
 use super::controller::apply_order::stop_after_refusal;
-use super::controller::desired::sent;
+use super::controller::desired::desired_object;
 use super::controller::settings::OwnerName;
-use super::controller::source_check::{SourceCheck, following};
+use super::controller::source_check::{SourceCheck, check_source};
 use super::controller::{related, source_check, unmodelled};
 use super::flux::{inventory, variables};
-use super::identity::{ManifestPair, pairs, reading};
-use super::object::object;
+use super::identity::{ManifestPair, find_reading, pair_manifests};
+use super::object::preview_object;
 use super::phrases::{DELETES, EMPTY_NOT_ALLOWED, NOT_AUTOMATED, SUSPENDED};
-use super::shared::Shared;
-use super::{Action, ApplyMethod, Deployed, ObjectPreview, Options, RootPreview, argocd, flux};
+use super::shared::SharedPreviewData;
+use super::{ApplyMethod, ObjectAction, ObjectPreview, PreviewOptions, RootChange, RootPreview, argocd, flux};
 use crate::model::finding::Finding;
-use crate::model::live::{Live, Reading};
+use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId};
-use crate::model::shell::operand;
+use crate::model::shell::quoted_operand;
 
 /// Previews a single root.
-pub fn preview(root_change: &Deployed, controller: &RootController, live: &Live, options: &Options) -> RootPreview {
+pub fn preview(
+    root_change: &RootChange,
+    controller: &RootController,
+    live: &LiveData,
+    options: &PreviewOptions,
+) -> RootPreview {
     let roots = [(root_change, controller)];
-    let shared = Shared::of(&roots, live, options);
+    let shared = SharedPreviewData::new(&roots, live, options);
     preview_among(root_change, controller, live, options, &shared)
 }
 
 /// Previews one of several roots. `shared` lets it detect objects that move between them.
 pub fn preview_among(
-    root_change: &Deployed,
+    root_change: &RootChange,
     controller: &RootController,
-    live: &Live,
-    options: &Options,
-    shared: &Shared<'_>,
+    live: &LiveData,
+    options: &PreviewOptions,
+    shared: &SharedPreviewData<'_>,
 ) -> RootPreview {
-    let in_git: Vec<ObjectId> = pairs(root_change).iter().map(|pair| pair.id.clone()).collect();
-    let mut pairs = pairs(root_change);
+    let in_git: Vec<ObjectId> = pair_manifests(root_change).iter().map(|pair| pair.id.clone()).collect();
+    let mut pairs = pair_manifests(root_change);
     pairs.extend(inventory::stale_objects(&in_git, root_change, controller).map(|id| ManifestPair {
         id,
         before: None,
@@ -46,17 +51,17 @@ pub fn preview_among(
     let after: Vec<ObjectId> = pairs.iter().filter(|pair| pair.after.is_some()).map(|pair| pair.id.clone()).collect();
 
     let context = RootContext { root: root_change, controller, live, options, shared, after: &after };
-    let mut objects: Vec<ObjectPreview> = pairs.iter().map(|pair| object(*pair, &context)).collect();
+    let mut objects: Vec<ObjectPreview> = pairs.iter().map(|pair| preview_object(*pair, &context)).collect();
     let refusal = stop_after_refusal(controller, &pairs, &mut objects);
-    let source = following(controller, &root_change.path, live, &options.merged);
-    source_check::settle(&source, &mut objects);
+    let source = check_source(controller, &root_change.path, live, &options.merge_target);
+    source_check::discard_unreached_effects(&source, &mut objects);
 
     let mut findings = root_findings(controller, &objects, root_change.after.is_empty());
     // A failed read of a related object only matters if the merge reaches the controller.
     let mut related_error = None;
     match source {
         SourceCheck::Matches(finding) => {
-            related_error = related::failure(controller, live);
+            related_error = related::find_read_failure(controller, live);
             findings.extend(finding);
             findings.extend(project::findings(controller, live));
             findings.extend(refusal);
@@ -69,13 +74,13 @@ pub fn preview_among(
             findings.insert(0, finding);
         }
     }
-    shared.redactor.findings(&mut findings);
+    shared.redactor.redact_findings(&mut findings);
     let mut error = match &controller.trouble {
         Some(owner_error) if owner_error.reason.is_failure() || related_error.is_none() => Some(owner_error.clone()),
         _ => related_error,
     };
     if let Some(error) = &mut error {
-        shared.redactor.texts(error.texts());
+        shared.redactor.redact_messages(error.texts_mut());
     }
     RootPreview {
         path: root_change.path.clone(),
@@ -89,24 +94,22 @@ pub fn preview_among(
 }
 
 /// Returns the objects to read for a preview: those in Git, and those that remain only in Flux's inventory.
-// RENAME: objects_to_read
-pub fn objects_wanted(root_change: &Deployed, controller: &RootController) -> Vec<ObjectId> {
-    let in_git: Vec<ObjectId> = pairs(root_change).iter().map(|pair| pair.id.clone()).collect();
+pub fn objects_to_read(root_change: &RootChange, controller: &RootController) -> Vec<ObjectId> {
+    let in_git: Vec<ObjectId> = pair_manifests(root_change).iter().map(|pair| pair.id.clone()).collect();
     let stale_objects: Vec<ObjectId> = inventory::stale_objects(&in_git, root_change, controller).cloned().collect();
     in_git.into_iter().chain(stale_objects).collect()
 }
 
 /// Returns the objects that the controller sends for the head commit, without hooks and excluded objects.
-// RENAME: objects_to_dry_run
-pub fn objects_sent(root_change: &Deployed, controller: &RootController, live: &Live) -> Vec<Object> {
+pub fn objects_to_dry_run(root_change: &RootChange, controller: &RootController, live: &LiveData) -> Vec<Object> {
     let is_skipped = |value: &Value| {
-        if controller.method.is_flux() { flux::is_excluded(value) } else { argocd::hook(value).is_some() }
+        if controller.method.is_flux() { flux::is_excluded(value) } else { argocd::hook_type(value).is_some() }
     };
     let mut objects = Vec::new();
-    for pair in pairs(root_change) {
+    for pair in pair_manifests(root_change) {
         let Some(manifest) = pair.after else { continue };
-        let live_object = reading(live, pair.id).and_then(Reading::found);
-        let value = sent(manifest, pair.id, controller, live_object).value;
+        let live_object = find_reading(live, pair.id).and_then(ReadResult::found);
+        let value = desired_object(manifest, pair.id, controller, live_object).value;
         if !is_skipped(&value) && !live_object.is_some_and(is_skipped) {
             objects.push(Object { id: pair.id.clone(), value });
         }
@@ -119,7 +122,7 @@ fn root_findings(controller: &RootController, objects: &[ObjectPreview], is_empt
     let mut findings = controller.findings.clone();
     findings.extend(paused_finding(controller, is_emptied));
     findings.extend(unmodelled::findings(controller));
-    let count = objects.iter().filter(|object| object.action == Action::Delete).count();
+    let count = objects.iter().filter(|object| object.action == ObjectAction::Delete).count();
     if count > 0 {
         findings.push(Finding::warn("deletes-objects", format!("{DELETES}{count} objects")));
     }
@@ -134,7 +137,11 @@ fn paused_finding(controller: &RootController, is_emptied: bool) -> Option<Findi
         ApplyMethod::Flux if controller.flux.is_suspended => {
             let message = format!("{caveat}`{owner}`{SUSPENDED}");
             let hint = controller.flux.identity.as_ref().and_then(|OwnerName { name, namespace }| {
-                Some(format!("flux resume kustomization {} --namespace {}", operand(name)?, operand(namespace)?))
+                Some(format!(
+                    "flux resume kustomization {} --namespace {}",
+                    quoted_operand(name)?,
+                    quoted_operand(namespace)?
+                ))
             });
             Some(Finding::warn("suspended", message).optional_hint(hint))
         }

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::redaction::PreviewRedactor;
-use super::schema::Schema;
-use super::{Deployed, Options, RootController};
-use crate::model::live::{Live, Reading};
+use super::schema::KindSchema;
+use super::{PreviewOptions, RootChange, RootController};
+use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::ObjectId;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -19,29 +19,28 @@ struct SchemaKey {
 /// A root and the controller that applies it.
 #[derive(Clone, Copy)]
 pub(crate) struct ControlledRoot<'a> {
-    pub(crate) root: &'a Deployed,
+    pub(crate) root: &'a RootChange,
     pub(crate) controller: &'a RootController,
 }
 
 /// The data that all roots of a preview share.
-// RENAME: SharedPreviewData
-pub struct Shared<'a> {
-    schemas: BTreeMap<SchemaKey, Schema>,
+pub struct SharedPreviewData<'a> {
+    schemas: BTreeMap<SchemaKey, KindSchema>,
     /// Knows the secrets of all roots, because an object in one root can repeat a secret from another.
     pub(crate) redactor: PreviewRedactor,
     pub(crate) roots: Vec<ControlledRoot<'a>>,
 }
 
-impl<'a> Shared<'a> {
-    // RENAME: new
-    pub fn of(roots: &[(&'a Deployed, &'a RootController)], live: &Live, options: &Options) -> Self {
+impl<'a> SharedPreviewData<'a> {
+    pub fn new(roots: &[(&'a RootChange, &'a RootController)], live: &LiveData, options: &PreviewOptions) -> Self {
         let dry_run_results = live.dry_runs.values().filter_map(|answer| answer.as_ref().ok());
-        let live_objects = live.objects.values().filter_map(Reading::found);
+        let live_objects = live.objects.values().filter_map(ReadResult::found);
         let in_git = || roots.iter().flat_map(|(root, _)| root.before.iter().chain(&root.after));
         let values = in_git().map(|object| &object.value);
-        let redactor = PreviewRedactor::of(values.chain(live_objects).chain(dry_run_results), &options.secrets);
+        let redactor =
+            PreviewRedactor::from_objects(values.chain(live_objects).chain(dry_run_results), &options.secrets);
 
-        let mut schemas: BTreeMap<SchemaKey, Schema> = BTreeMap::new();
+        let mut schemas: BTreeMap<SchemaKey, KindSchema> = BTreeMap::new();
         for id in in_git().map(|object| &object.id).chain(live.objects.keys()) {
             schemas.entry(schema_key(id)).or_insert_with(|| load_schema(id, live, options));
         }
@@ -50,8 +49,8 @@ impl<'a> Shared<'a> {
     }
 
     /// Returns the schema of an object's kind.
-    pub(crate) fn schema(&self, id: &ObjectId) -> Schema {
-        self.schemas.get(&schema_key(id)).cloned().unwrap_or_else(Schema::unknown)
+    pub(crate) fn schema(&self, id: &ObjectId) -> KindSchema {
+        self.schemas.get(&schema_key(id)).cloned().unwrap_or_else(KindSchema::unknown)
     }
 }
 
@@ -60,9 +59,9 @@ fn schema_key(id: &ObjectId) -> SchemaKey {
 }
 
 /// Prefers the cluster's OpenAPI document to the embedded schemas.
-fn load_schema(id: &ObjectId, live: &Live, options: &Options) -> Schema {
+fn load_schema(id: &ObjectId, live: &LiveData, options: &PreviewOptions) -> KindSchema {
     let document: Option<&Value> = live.documents.get(&id.api_version());
-    let from_cluster = document.and_then(|document| Schema::of_document(document, id));
-    let embedded = || Schema::embedded(id, options.operator.as_deref());
-    from_cluster.or_else(embedded).unwrap_or_else(Schema::unknown)
+    let from_cluster = document.and_then(|document| KindSchema::from_openapi(document, id));
+    let embedded = || KindSchema::embedded(id, options.operator.as_deref());
+    from_cluster.or_else(embedded).unwrap_or_else(KindSchema::unknown)
 }

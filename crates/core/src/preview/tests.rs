@@ -3,20 +3,21 @@
 
 use serde_json::{Value, json};
 
-use super::controller::controller;
+use super::controller::find_controller;
 use super::diff::{crosscheck, field_path, normalize};
 use super::fixtures::{
-    METHODS, application, applied, cluster, differs, fields, kustomization, live, options, owner, previewed, root,
+    METHODS, application, applied, changed_root, cluster, default_options, fields_v1, has_differences, kustomization,
+    live_state, owner, run_preview,
 };
-use super::{Action, ApplyMethod, Basis, Merged, ObjectPreview, Options, SecretReading, preview};
-use crate::model::live::{Absence, Reading, Reason, Trouble};
+use super::{ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview, PreviewOptions, SecretReading, preview};
+use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::Object;
 
 /// Sets a field of a live object, and records `manager` as its owner.
 fn with_edit(mut live: Value, manager: &str, operation: &str, pointer: &str, value: &Value) -> Value {
     let path = field_path::FieldPath::parse(pointer);
     path.set(&mut live, value.clone());
-    let mut set = fields(value);
+    let mut set = fields_v1(value);
     for step in path.steps().iter().rev() {
         set = json!({format!("f:{step}"): set});
     }
@@ -27,7 +28,7 @@ fn with_edit(mut live: Value, manager: &str, operation: &str, pointer: &str, val
 
 /// Formats the effective changes.
 fn effective(object: &ObjectPreview) -> Vec<String> {
-    let text = |value: &Option<Value>| crosscheck::shown(value.as_ref());
+    let text = |value: &Option<Value>| crosscheck::format_value(value.as_ref());
     object
         .effective
         .iter()
@@ -39,8 +40,8 @@ fn effective(object: &ObjectPreview) -> Vec<String> {
 fn reapply_after(method: ApplyMethod, change: impl Fn(Value) -> Value) -> Vec<String> {
     let manifest = cluster(3, &json!({"a": {"type": "s3"}}));
     let object = change(applied(&manifest, method));
-    let root_change = root(&[&manifest], &[&manifest]);
-    let preview = previewed(&root_change, &live(&[object], owner(method)), method, &options());
+    let root_change = changed_root(&[&manifest], &[&manifest]);
+    let preview = run_preview(&root_change, &live_state(&[object], owner(method)), method, &default_options());
     assert_eq!(preview.objects[0].trouble, None);
     effective(&preview.objects[0])
 }
@@ -109,11 +110,11 @@ fn a_storage_that_leaves_git_leaves_the_cluster() {
     let before = cluster(3, &json!({"a": {"type": "s3"}, "b": {"type": "s3"}}));
     let after = cluster(3, &json!({"a": {"type": "s3"}}));
     for method in METHODS {
-        let live = live(&[applied(&before, method)], owner(method));
-        let preview = previewed(&root(&[&before], &[&after]), &live, method, &options());
+        let live = live_state(&[applied(&before, method)], owner(method));
+        let preview = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
         let object = &preview.objects[0];
         assert_eq!(effective(object), ["spec.backup.storages.b {\"type\":\"s3\"} → none"], "{method:?}");
-        assert_eq!((object.action, object.intended.len(), object.findings.len()), (Action::Change, 1, 0));
+        assert_eq!((object.action, object.intended.len(), object.findings.len()), (ObjectAction::Change, 1, 0));
     }
 }
 
@@ -123,8 +124,8 @@ fn manual_change_is_reported_as_drift_with_a_revert_warning() {
     let after = cluster(3, &json!({"b": {"type": "s3"}}));
     for method in METHODS {
         let object = with_edit(applied(&before, method), "kubectl-edit", "Update", "/spec/pxc/size", &json!(5));
-        let live = live(&[object], owner(method));
-        let preview = previewed(&root(&[&before], &[&after]), &live, method, &options());
+        let live = live_state(&[object], owner(method));
+        let preview = run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options());
         let object = &preview.objects[0];
         let drift: Vec<_> = object.drift.iter().map(|change| (change.path.as_str(), change.by.as_deref())).collect();
         assert_eq!(drift, [("spec.pxc.size", Some("kubectl-edit, 2026-11-20"))]);
@@ -132,7 +133,7 @@ fn manual_change_is_reported_as_drift_with_a_revert_warning() {
             object.intended.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(),
             ["spec.backup.storages.b"]
         );
-        let messages: Vec<_> = object.findings.iter().map(|finding| (finding.id, finding.fact.as_str())).collect();
+        let messages: Vec<_> = object.findings.iter().map(|finding| (finding.id, finding.message.as_str())).collect();
         let message = "merging this also reverts a manual change: spec.pxc.size 5 → 3 (kubectl-edit, 2026-11-20)";
         assert_eq!(messages, [("effective-beyond-intended", message)]);
     }
@@ -144,10 +145,10 @@ fn without_last_applied_nothing_is_removed_and_that_is_a_warning() {
     let after = cluster(3, &json!({}));
     let mut object = applied(&before, ApplyMethod::ArgoCd);
     object["metadata"]["annotations"].as_object_mut().unwrap().remove(normalize::LAST_APPLIED);
-    let live = live(&[object], owner(ApplyMethod::ArgoCd));
-    let preview = previewed(&root(&[&before], &[&after]), &live, ApplyMethod::ArgoCd, &options());
+    let live = live_state(&[object], owner(ApplyMethod::ArgoCd));
+    let preview = run_preview(&changed_root(&[&before], &[&after]), &live, ApplyMethod::ArgoCd, &default_options());
     let ids: Vec<_> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
-    assert_eq!((preview.objects[0].action, ids), (Action::Unchanged, vec!["intended-vanishes", "left-alone"]));
+    assert_eq!((preview.objects[0].action, ids), (ObjectAction::Unchanged, vec!["intended-vanishes", "left-alone"]));
 }
 
 #[test]
@@ -155,12 +156,12 @@ fn unread_object_has_an_unknown_outcome() {
     let before = cluster(3, &json!({}));
     let after = cluster(5, &json!({}));
     let id = Object::new(before.clone()).id;
-    for reading in [Some(Reading::Unread(Trouble::new(Reason::Forbidden, "no"))), None] {
-        let mut live = live(&[], owner(ApplyMethod::Flux));
+    for reading in [Some(ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no"))), None] {
+        let mut live = live_state(&[], owner(ApplyMethod::Flux));
         live.objects.extend(reading.clone().map(|reading| (id.clone(), reading)));
-        let preview = previewed(&root(&[&before], &[&after]), &live, ApplyMethod::Flux, &options());
+        let preview = run_preview(&changed_root(&[&before], &[&after]), &live, ApplyMethod::Flux, &default_options());
         let object = &preview.objects[0];
-        assert_eq!((object.action, object.basis, object.intended.len()), (Action::CannotTell, Basis::Nothing, 1));
+        assert_eq!((object.action, object.basis, object.intended.len()), (ObjectAction::CannotTell, Basis::Nothing, 1));
         assert_eq!(preview.has_failure(), reading.is_some());
     }
 }
@@ -173,30 +174,30 @@ fn an_object_that_leaves_git_is_deleted_only_where_its_controller_prunes_it() {
         let outcome_with = |change: &dyn Fn(&mut Value)| {
             let mut object = applied(&claim, method);
             change(&mut object);
-            let live = live(&[object], owner(method));
-            let preview = previewed(&root(&[&claim], &[]), &live, method, &options());
+            let live = live_state(&[object], owner(method));
+            let preview = run_preview(&changed_root(&[&claim], &[]), &live, method, &default_options());
             let ids: Vec<&str> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
             (preview.objects[0].action, ids)
         };
-        assert_eq!(outcome_with(&|_| {}), (Action::Delete, vec!["deletes-data"]));
+        assert_eq!(outcome_with(&|_| {}), (ObjectAction::Delete, vec!["deletes-data"]));
         let keep = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/prune"] = "disabled".into();
             object["metadata"]["annotations"]["argocd.argoproj.io/sync-options"] = "Prune=false".into();
         };
-        assert_eq!(outcome_with(&keep), (Action::Unchanged, vec!["not-pruned"]));
+        assert_eq!(outcome_with(&keep), (ObjectAction::Unchanged, vec!["not-pruned"]));
         let ignore = |object: &mut Value| {
             object["metadata"]["annotations"]["kustomize.toolkit.fluxcd.io/ssa"] = "Ignore".into();
         };
-        let expected = if method.is_flux() { Action::Unchanged } else { Action::Delete };
+        let expected = if method.is_flux() { ObjectAction::Unchanged } else { ObjectAction::Delete };
         assert_eq!(outcome_with(&ignore).0, expected);
         let add_owner = |object: &mut Value| {
             object["metadata"]["ownerReferences"] = json!([{"kind": "StatefulSet", "name": "cluster1-pxc"}]);
         };
-        let expected = if method.is_flux() { Action::Delete } else { Action::Unchanged };
+        let expected = if method.is_flux() { ObjectAction::Delete } else { ObjectAction::Unchanged };
         assert_eq!(outcome_with(&add_owner).0, expected);
         let remove_tracking =
             |object: &mut Value| drop((object["metadata"]["labels"].take(), object["metadata"]["annotations"].take()));
-        assert_eq!(outcome_with(&remove_tracking), (Action::Unchanged, vec!["not-pruned"]));
+        assert_eq!(outcome_with(&remove_tracking), (ObjectAction::Unchanged, vec!["not-pruned"]));
     }
 }
 
@@ -208,12 +209,14 @@ fn a_refused_change_stops_the_stage_in_flux() {
     };
     let before = cluster(3, &json!({}));
     let after = cluster(5, &json!({}));
-    for (method, expected) in METHODS.into_iter().zip([Action::Unchanged, Action::Change, Action::Change]) {
+    for (method, expected) in
+        METHODS.into_iter().zip([ObjectAction::Unchanged, ObjectAction::Change, ObjectAction::Change])
+    {
         let objects = [applied(&before, method), applied(&claim("fast"), method)];
-        let root_change = root(&[&before, &claim("fast")], &[&after, &claim("slow")]);
-        let preview = previewed(&root_change, &live(&objects, owner(method)), method, &options());
-        let actions: Vec<Action> = preview.objects.iter().map(|object| object.action).collect();
-        assert_eq!(actions, [expected, Action::Unchanged], "{method:?}");
+        let root_change = changed_root(&[&before, &claim("fast")], &[&after, &claim("slow")]);
+        let preview = run_preview(&root_change, &live_state(&objects, owner(method)), method, &default_options());
+        let actions: Vec<ObjectAction> = preview.objects.iter().map(|object| object.action).collect();
+        assert_eq!(actions, [expected, ObjectAction::Unchanged], "{method:?}");
         assert!(preview.objects[1].findings.iter().any(|finding| finding.id == "immutable-field"));
         assert!(preview.findings.iter().any(|finding| finding.id == "apply-refused"));
     }
@@ -227,13 +230,13 @@ fn absent_object_is_created_with_warnings_about_missing_prerequisites() {
         (Absence::Namespace, vec!["namespace-missing"]),
         (Absence::Kind, vec!["kind-missing"]),
     ] {
-        let mut live = live(&[], owner(ApplyMethod::Flux));
-        live.objects.insert(Object::new(manifest.clone()).id, Reading::Absent(absence));
-        let preview = previewed(&root(&[], &[&manifest]), &live, ApplyMethod::Flux, &options());
+        let mut live = live_state(&[], owner(ApplyMethod::Flux));
+        live.objects.insert(Object::new(manifest.clone()).id, ReadResult::Absent(absence));
+        let preview = run_preview(&changed_root(&[], &[&manifest]), &live, ApplyMethod::Flux, &default_options());
         let object = &preview.objects[0];
         assert_eq!(object.findings.iter().map(|finding| finding.id).collect::<Vec<_>>(), ids);
         let paths: Vec<&str> = object.effective.iter().map(|change| change.path.as_str()).collect();
-        assert_eq!((object.action, paths), (Action::Create, vec!["metadata.labels", "spec"]));
+        assert_eq!((object.action, paths), (ObjectAction::Create, vec!["metadata.labels", "spec"]));
     }
 }
 
@@ -245,9 +248,9 @@ fn defaults_in_the_items_of_a_list_are_no_drift() {
     for method in METHODS {
         let mut object = applied(&manifest, method);
         object["spec"]["template"]["spec"]["containers"][0]["imagePullPolicy"] = "Always".into();
-        let reading = live(&[object], owner(method));
-        let preview = previewed(&root(&[&manifest], &[&manifest]), &reading, method, &options());
-        assert!(!differs(&preview), "{method:?} {:?}", preview.objects[0]);
+        let reading = live_state(&[object], owner(method));
+        let preview = run_preview(&changed_root(&[&manifest], &[&manifest]), &reading, method, &default_options());
+        assert!(!has_differences(&preview), "{method:?} {:?}", preview.objects[0]);
     }
 }
 
@@ -258,11 +261,12 @@ fn flux_build_metadata_is_not_a_difference() {
     owner["spec"]["buildMetadata"] = json!(["originAnnotations"]);
     let mut object = applied(&manifest, ApplyMethod::Flux);
     object["metadata"]["annotations"] = json!({"config.kubernetes.io/origin": "path: cr.yaml\n"});
-    object["metadata"]["managedFields"][0]["fieldsV1"] = fields(&object);
-    let live = live(&[object], owner.clone());
-    let root_change = root(&[&manifest], &[&manifest]);
-    let preview = preview(&root_change, &controller(&[owner], &live, &root_change, None), &live, &options());
-    assert!(!differs(&preview), "{:?}", preview.objects[0]);
+    object["metadata"]["managedFields"][0]["fieldsV1"] = fields_v1(&object);
+    let live = live_state(&[object], owner.clone());
+    let root_change = changed_root(&[&manifest], &[&manifest]);
+    let preview =
+        preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
+    assert!(!has_differences(&preview), "{:?}", preview.objects[0]);
 }
 
 #[test]
@@ -272,13 +276,13 @@ fn argo_cd_does_not_track_crds_and_keeps_the_installation_id() {
     let manifest = cluster(3, &json!({}));
     let mut object = applied(&manifest, ApplyMethod::ArgoCdSsa);
     object["metadata"]["annotations"]["argocd.argoproj.io/installation-id"] = "one".into();
-    object["metadata"]["managedFields"][0]["fieldsV1"] = fields(&object);
+    object["metadata"]["managedFields"][0]["fieldsV1"] = fields_v1(&object);
     let mut live_definition = applied(&definition, ApplyMethod::ArgoCdSsa);
     live_definition["metadata"].as_object_mut().unwrap().remove("annotations");
-    let root_change = root(&[&manifest, &definition], &[&manifest, &definition]);
-    let live = live(&[object, live_definition], owner(ApplyMethod::ArgoCdSsa));
-    let preview = previewed(&root_change, &live, ApplyMethod::ArgoCdSsa, &options());
-    assert!(!differs(&preview), "{:?}", preview.objects);
+    let root_change = changed_root(&[&manifest, &definition], &[&manifest, &definition]);
+    let live = live_state(&[object, live_definition], owner(ApplyMethod::ArgoCdSsa));
+    let preview = run_preview(&root_change, &live, ApplyMethod::ArgoCdSsa, &default_options());
+    assert!(!has_differences(&preview), "{:?}", preview.objects);
     assert!(preview.objects.iter().all(|object| object.findings.is_empty()), "{:?}", preview.objects);
 }
 
@@ -289,10 +293,10 @@ fn a_hook_that_is_gone_since_the_last_sync_is_no_difference() {
     {
         let job = json!({"apiVersion": "batch/v1", "kind": "Job",
             "metadata": {"name": "check", "namespace": "pxc", "annotations": {annotation: "test"}}, "spec": {}});
-        let mut live = live(&[], owner(ApplyMethod::ArgoCd));
-        live.objects.insert(Object::new(job.clone()).id, Reading::Absent(Absence::Object));
-        let preview = previewed(&root(&[&job], &[&job]), &live, ApplyMethod::ArgoCd, &options());
-        assert_eq!(differs(&preview), !is_hook, "{annotation}: {:?}", preview.objects[0]);
+        let mut live = live_state(&[], owner(ApplyMethod::ArgoCd));
+        live.objects.insert(Object::new(job.clone()).id, ReadResult::Absent(Absence::Object));
+        let preview = run_preview(&changed_root(&[&job], &[&job]), &live, ApplyMethod::ArgoCd, &default_options());
+        assert_eq!(has_differences(&preview), !is_hook, "{annotation}: {:?}", preview.objects[0]);
     }
 }
 
@@ -302,9 +306,10 @@ fn argo_cd_does_not_prune_its_last_object_by_itself() {
     let warns = |allows_empty: bool| {
         let mut owner = application(&[]);
         owner["spec"]["syncPolicy"]["automated"]["allowEmpty"] = allows_empty.into();
-        let live = live(&[applied(&manifest, ApplyMethod::ArgoCd)], owner.clone());
-        let root_change = root(&[&manifest], &[]);
-        let preview = preview(&root_change, &controller(&[owner], &live, &root_change, None), &live, &options());
+        let live = live_state(&[applied(&manifest, ApplyMethod::ArgoCd)], owner.clone());
+        let root_change = changed_root(&[&manifest], &[]);
+        let preview =
+            preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
         preview.findings.iter().any(|finding| finding.id == "not-automated")
     };
     assert!(warns(false) && !warns(true));
@@ -315,15 +320,20 @@ fn a_map_that_git_empties_is_refused_on_the_server() {
     let crd = json!({"storages": {"a": {"type": "s3"}}});
     let before = cluster(3, &crd["storages"]);
     let after = cluster(3, &json!({}));
-    let with_schema =
-        Options { secrets: SecretReading::NotRead, operator: Some("1.20.0".into()), merged: Merged::default() };
-    for (method, expected) in METHODS.into_iter().zip([Action::Unchanged, Action::Change, Action::Unchanged]) {
-        let reading = live(&[applied(&before, method)], owner(method));
-        let preview = previewed(&root(&[&before], &[&after]), &reading, method, &with_schema);
+    let with_schema = PreviewOptions {
+        secrets: SecretReading::NotRead,
+        operator: Some("1.20.0".into()),
+        merge_target: MergeTarget::default(),
+    };
+    for (method, expected) in
+        METHODS.into_iter().zip([ObjectAction::Unchanged, ObjectAction::Change, ObjectAction::Unchanged])
+    {
+        let reading = live_state(&[applied(&before, method)], owner(method));
+        let preview = run_preview(&changed_root(&[&before], &[&after]), &reading, method, &with_schema);
         let object = &preview.objects[0];
         assert_eq!(object.action, expected, "{method:?}");
         let is_refused = object.findings.iter().any(|finding| finding.id == "null-refused");
-        assert_eq!(is_refused, expected == Action::Unchanged, "{method:?}");
+        assert_eq!(is_refused, expected == ObjectAction::Unchanged, "{method:?}");
     }
 }
 
@@ -339,7 +349,12 @@ fn missing_tracking_metadata_is_not_a_manual_change() {
             section.retain(|key, _| !keys.contains(&key.as_str()) && key != "argocd.argoproj.io/tracking-id");
         }
         metadata.retain(|_, value| value.as_object().is_none_or(|fields| !fields.is_empty()));
-        let preview = previewed(&root(&[&manifest], &[&manifest]), &live(&[object], owner(method)), method, &options());
+        let preview = run_preview(
+            &changed_root(&[&manifest], &[&manifest]),
+            &live_state(&[object], owner(method)),
+            method,
+            &default_options(),
+        );
         let ids: Vec<_> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
         assert_eq!(ids, ["marks-missing"], "{method:?}");
     }
@@ -352,10 +367,18 @@ fn warns_about_a_terminating_object_and_lists_its_finalizers() {
         let mut terminating = applied(&manifest, method);
         terminating["metadata"]["deletionTimestamp"] = json!("2026-11-22T10:00:00Z");
         terminating["metadata"]["finalizers"] = json!(["percona.com/delete-pvc"]);
-        let preview =
-            previewed(&root(&[&manifest], &[&manifest]), &live(&[terminating], owner(method)), method, &options());
+        let preview = run_preview(
+            &changed_root(&[&manifest], &[&manifest]),
+            &live_state(&[terminating], owner(method)),
+            method,
+            &default_options(),
+        );
         let finding = preview.objects[0].findings.iter().find(|finding| finding.id == "being-deleted").unwrap();
         let message = "`PerconaXtraDBCluster pxc/cluster1` is being deleted since 2026-11-22T10:00:00Z and waits for `percona.com/delete-pvc`: changes to it will be lost";
-        assert_eq!((finding.level, finding.fact.as_str()), (crate::model::finding::Level::Warn, message), "{method:?}");
+        assert_eq!(
+            (finding.level, finding.message.as_str()),
+            (crate::model::finding::Level::Warn, message),
+            "{method:?}"
+        );
     }
 }

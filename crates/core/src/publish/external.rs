@@ -7,17 +7,17 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use super::store::{self, RemoteRef};
-use super::{DeliverySteps, Request, SECRET_KEY, SESSION_TOKEN, quote_name};
+use super::{DeliveryRequest, DeliverySteps, SECRET_KEY, SESSION_TOKEN, quote_name};
 use crate::model::object::Object;
 use crate::suggestion::quoted;
 
 /// Returns commands for all fields of the key or for none: half a key locks the cluster out.
 pub(super) fn update(
-    request: &Request<'_>,
+    request: &DeliveryRequest<'_>,
     external: &Object,
     store: &Result<Object, String>,
 ) -> Result<DeliverySteps, String> {
-    let store_name = external.text("/spec/secretStoreRef/name").unwrap_or_default();
+    let store_name = external.string_at("/spec/secretStoreRef/name").unwrap_or_default();
     let references = resolve_fields(request, &external.value["spec"])
         .map_err(|reason| format!("{reason}: write the key to store `{store_name}` yourself"))?;
     let fields = || request.fields().iter().zip(&references);
@@ -54,7 +54,7 @@ pub(super) fn store_entry_id(external: &Object, store: Option<&Object>) -> Strin
     }
 }
 
-fn resolve_fields<'a>(request: &Request<'_>, spec: &'a Value) -> Result<Vec<RemoteRef<'a>>, String> {
+fn resolve_fields<'a>(request: &DeliveryRequest<'_>, spec: &'a Value) -> Result<Vec<RemoteRef<'a>>, String> {
     let reads_token =
         find_data(spec, SESSION_TOKEN).is_some() || spec["target"]["template"]["data"].get(SESSION_TOKEN).is_some();
     if reads_token && !request.has_token {
@@ -110,7 +110,7 @@ fn resolve_template<'a>(template: &'a Value, field: &'a str) -> Option<&'a str> 
     name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_').then_some(name)
 }
 
-fn refresh_command(request: &Request<'_>, external: &Object) -> Result<String, String> {
+fn refresh_command(request: &DeliveryRequest<'_>, external: &Object) -> Result<String, String> {
     if let Some(setting) = find_refresh_blocker(&external.value["spec"]) {
         return Err(format!(
             "with `{setting}` the operator does not refresh the Secret, so the old key stays until you change that \

@@ -2,7 +2,7 @@
 //!
 //! Sealing for the wrong site gives no error, so the commands never rely on the current kubeconfig context.
 
-use super::{DeliverySteps, FIELDS, KubeContext, Request, SESSION_TOKEN, UNKNOWN_CONTEXT, quote_path};
+use super::{DeliveryRequest, DeliverySteps, KEY_FIELDS, KubeContext, SESSION_TOKEN, UNKNOWN_CONTEXT, quote_path};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -10,7 +10,7 @@ use crate::suggestion::quoted;
 
 /// Seals the key into an existing `SealedSecret`. `written` is that object as its file holds it.
 pub(super) fn update(
-    request: &Request<'_>,
+    request: &DeliveryRequest<'_>,
     source: &SecretSource,
     written: &Object,
     is_shared: bool,
@@ -20,7 +20,7 @@ pub(super) fn update(
     if !request.has_token && spec["encryptedData"].get(SESSION_TOKEN).is_some() {
         return Err(format!("seal the key yourself, and remove the old `{SESSION_TOKEN}`"));
     }
-    if FIELDS.iter().any(|field| spec["template"]["data"].get(field).is_some()) {
+    if KEY_FIELDS.iter().any(|field| spec["template"]["data"].get(field).is_some()) {
         return Err("a template computes the key: seal its inputs yourself".to_owned());
     }
 
@@ -40,11 +40,11 @@ pub(super) fn update(
     seal(request, &deployed.id.name, &format!("{scope_flag} --merge-into {}", quote_path(&source.file)))
 }
 
-pub(super) fn create(request: &Request<'_>, file: &RepoPath) -> Result<DeliverySteps, String> {
+pub(super) fn create(request: &DeliveryRequest<'_>, file: &RepoPath) -> Result<DeliverySteps, String> {
     seal(request, request.secret, &format!(" --sealed-secret-file {}", quote_path(file)))
 }
 
-fn seal(request: &Request<'_>, name: &str, output_flags: &str) -> Result<DeliverySteps, String> {
+fn seal(request: &DeliveryRequest<'_>, name: &str, output_flags: &str) -> Result<DeliverySteps, String> {
     let has_context = matches!(request.context, KubeContext::Named(_));
     let connection = if has_context { request.connection_flags()? } else { String::new() };
     let manifest = request.print_manifest(name, Some(request.require_namespace()?), &connection)?;

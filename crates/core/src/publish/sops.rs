@@ -5,7 +5,7 @@
 use regex::Regex;
 use serde_json::Value;
 
-use super::{DeliverySteps, FIELDS, Request, SECRET_KEY, quote_path};
+use super::{DeliveryRequest, DeliverySteps, KEY_FIELDS, SECRET_KEY, quote_path};
 use crate::discovery::SecretSource;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
@@ -25,7 +25,7 @@ pub(super) fn is_encrypted(secret: &Object) -> bool {
 
 /// Replaces the whole file if nothing is lost that way, because that needs no private key. Otherwise sets each value.
 pub(super) fn update_manifest(
-    request: &Request<'_>,
+    request: &DeliveryRequest<'_>,
     file: &RepoPath,
     secret: &Object,
     is_merged: bool,
@@ -41,12 +41,12 @@ pub(super) fn update_manifest(
     Ok(set_values(request, file, secret, manifest_format(file)))
 }
 
-pub(super) fn update_env_file(request: &Request<'_>, source: &SecretSource) -> DeliverySteps {
+pub(super) fn update_env_file(request: &DeliveryRequest<'_>, source: &SecretSource) -> DeliverySteps {
     set_values(request, &source.file, &source.object, SopsFormat::Dotenv)
 }
 
 /// Writes a new file with the recipients and rules of the Secret `model`.
-pub(super) fn create(request: &Request<'_>, file: &RepoPath, model: &Object) -> Result<DeliverySteps, String> {
+pub(super) fn create(request: &DeliveryRequest<'_>, file: &RepoPath, model: &Object) -> Result<DeliverySteps, String> {
     let encrypt = encrypt_command(file, model)
         .ok_or_else(|| format!("create the file, and encrypt it like the Secret `{}`", model.id.name))?;
     let manifest = request.print_manifest(request.secret, request.namespace, "")?;
@@ -80,12 +80,12 @@ fn manifest_format(file: &RepoPath) -> SopsFormat {
     if file.name().rsplit('.').next() == Some("json") { SopsFormat::Json } else { SopsFormat::Yaml }
 }
 
-fn set_values(request: &Request<'_>, file: &RepoPath, secret: &Object, format: SopsFormat) -> DeliverySteps {
+fn set_values(request: &DeliveryRequest<'_>, file: &RepoPath, secret: &Object, format: SopsFormat) -> DeliverySteps {
     let set =
         format!("sops set --input-type {0} --output-type {0} --value-stdin {1}", format.as_str(), quote_path(file));
 
     let mut commands = Vec::new();
-    for field in FIELDS {
+    for field in KEY_FIELDS {
         let section = SECTIONS.into_iter().find(|section| secret.value[section].get(field).is_some());
         let section = match (section, request.fields().contains(&field)) {
             (Some(section), true) => section,
@@ -150,5 +150,5 @@ fn holds_only_key(secret: &Value) -> bool {
     has_only(secret, &["apiVersion", "kind", "metadata", "type", "data", "stringData", "sops"])
         && has_only(&secret["metadata"], &["name", "namespace", "creationTimestamp"])
         && secret.get("type").is_none_or(|kind| kind == "Opaque")
-        && SECTIONS.iter().all(|section| has_only(&secret[section], &FIELDS))
+        && SECTIONS.iter().all(|section| has_only(&secret[section], &KEY_FIELDS))
 }

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::MIN_LENGTH;
+use super::MIN_SECRET_LENGTH;
 use crate::model::percent;
 
 /// The most layers of encoding to remove. Layers add up when, for example, a URL is a parameter of another URL.
@@ -29,7 +29,7 @@ const ESCAPES: [(&str, &str); 12] = [
 
 /// Returns the forms in which a secret can appear: plain, escaped, split into lines, URL-encoded and in base64.
 pub(super) fn encodings(secret: &str) -> Vec<String> {
-    let url_encoded = percent::segment(secret);
+    let url_encoded = percent::encode_segment(secret);
     let with_lowercase_escapes =
         url_encoded.split('%').enumerate().map(|(index, part)| match part.split_at_checked(2) {
             Some((code, rest)) if index > 0 => format!("%{}{rest}", code.to_lowercase()),
@@ -39,7 +39,7 @@ pub(super) fn encodings(secret: &str) -> Vec<String> {
     let mut forms =
         vec![with_lowercase_escapes.collect(), url_encoded, base64.trim_end_matches('=').to_owned(), base64];
 
-    let lines = secret.lines().map(str::trim).filter(|line| line.len() >= MIN_LENGTH);
+    let lines = secret.lines().map(str::trim).filter(|line| line.len() >= MIN_SECRET_LENGTH);
     for text in once(secret).chain(lines) {
         let json = Value::from(text).to_string();
         forms.extend([text.to_owned(), text.replace('\'', "''"), text.escape_debug().to_string()]);
@@ -60,7 +60,7 @@ pub(super) fn decodings(text: &str) -> Vec<String> {
         }
         steps.push(current.clone());
 
-        current = percent::decoded(&current);
+        current = percent::percent_decode(&current);
         steps.push(current.clone());
     }
     steps

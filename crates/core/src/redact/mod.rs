@@ -19,14 +19,13 @@ use serde_json::Value;
 
 use encoding::{decodings, encodings};
 use find::SecretFinder;
-pub use line::masked_lines;
-pub use secrets::{FORGE_TOKENS, is_secret, secret_values, speaks_of_secrets};
+pub use line::redact_lines;
+pub use secrets::{FORGE_TOKENS, is_secret, is_sensitive_key, secret_values};
 
 /// The placeholder for a secret.
 pub const REDACTED: &str = "***";
 /// Secrets with fewer bytes than this only match a whole text, because they would occur in most sentences.
-// RENAME: MIN_SECRET_LENGTH
-pub const MIN_LENGTH: usize = 4;
+pub const MIN_SECRET_LENGTH: usize = 4;
 
 /// Replaces known secrets and the `user:password` part of URLs with [`REDACTED`].
 #[derive(Clone, Default)]
@@ -45,20 +44,18 @@ impl Redactor {
         if forms.is_empty() {
             return Self::default();
         }
-        let finder = SecretFinder::new(forms.iter().filter(|form| form.len() >= MIN_LENGTH));
+        let finder = SecretFinder::new(forms.iter().filter(|form| form.len() >= MIN_SECRET_LENGTH));
         Self(Some(Arc::new(KnownSecrets { forms, finder })))
     }
 
     /// Creates a redactor for all possible secrets in these Kubernetes objects.
-    // RENAME: from_objects
-    pub fn of<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Self {
+    pub fn from_objects<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Self {
         Self::new(objects.into_iter().flat_map(secret_values))
     }
 
     /// Creates a redactor for the response to a request that sent `object`.
     /// It also knows the individual words of each secret, because an error may quote only a part.
-    // RENAME: for_request
-    pub fn sent(object: &Value) -> Self {
+    pub fn for_request(object: &Value) -> Self {
         let mut found = secret_values(object);
         secrets::collect_words(object, false, &mut found);
         if is_secret(object) {
@@ -70,38 +67,33 @@ impl Redactor {
     }
 
     /// Redacts a message that leeward wrote, or a single value.
-    // RENAME: redact
-    pub fn text(&self, text: &str) -> String {
-        self.sentence(text, &[])
+    pub fn redact(&self, text: &str) -> String {
+        self.redact_except(text, &[])
     }
 
     /// Redacts a text, but keeps matches that lie entirely inside one of the `exempt_phrases`.
-    // RENAME: redact_except
-    pub fn sentence(&self, text: &str, exempt_phrases: &[&str]) -> String {
+    pub fn redact_except(&self, text: &str, exempt_phrases: &[&str]) -> String {
         line::redact_userinfo(&self.replace_known(text, exempt_phrases))
     }
 
     /// Redacts the output of another program, including anything that only looks like a credential.
-    // RENAME: external_output
-    pub fn lines(&self, text: &str) -> String {
-        masked_lines(&self.replace_known(text, &[]))
+    pub fn external_output(&self, text: &str) -> String {
+        redact_lines(&self.replace_known(text, &[]))
     }
 
     /// Redacts a message from another program, including anything that only looks like a credential.
     /// The result is one line without control characters, truncated after `max_chars`.
-    // RENAME: external_message
-    pub fn message(&self, text: &str, max_chars: usize) -> String {
+    pub fn external_message(&self, text: &str, max_chars: usize) -> String {
         // Use the most decoded form that contains a known secret, if there is one.
         let decoded = decodings(text).into_iter().rev().find(|decoded| self.replace_known(decoded, &[]) != *decoded);
         // Redact again after joining the lines, because a secret may have been split across them.
-        self.line(&self.lines(decoded.as_deref().unwrap_or(text)), max_chars)
+        self.single_line(&self.external_output(decoded.as_deref().unwrap_or(text)), max_chars)
     }
 
     /// Redacts a text and returns it as one line without control characters, truncated after `max_chars`.
-    // RENAME: single_line
-    pub fn line(&self, text: &str, max_chars: usize) -> String {
+    pub fn single_line(&self, text: &str, max_chars: usize) -> String {
         let words: Vec<&str> = text.split(is_invisible).filter(|word| !word.is_empty()).collect();
-        let line = self.text(&words.join(" "));
+        let line = self.redact(&words.join(" "));
         match line.char_indices().nth(max_chars) {
             Some((offset, _)) => format!("{}…", &line[..offset]),
             None => line,
@@ -109,14 +101,13 @@ impl Redactor {
     }
 
     /// Redacts the strings, numbers and keys of a JSON value.
-    // RENAME: redact_json
-    pub fn value(&self, value: &Value) -> Value {
+    pub fn redact_json(&self, value: &Value) -> Value {
         match value {
-            Value::String(text) => Value::String(self.text(text)),
+            Value::String(text) => Value::String(self.redact(text)),
             Value::Number(number) if self.replace_known(&number.to_string(), &[]) == REDACTED => REDACTED.into(),
-            Value::Array(items) => items.iter().map(|item| self.value(item)).collect(),
+            Value::Array(items) => items.iter().map(|item| self.redact_json(item)).collect(),
             Value::Object(fields) => {
-                Value::Object(fields.iter().map(|(key, value)| (self.text(key), self.value(value))).collect())
+                Value::Object(fields.iter().map(|(key, value)| (self.redact(key), self.redact_json(value))).collect())
             }
             _ => value.clone(),
         }
@@ -124,8 +115,7 @@ impl Redactor {
 
     /// Redacts the scalars of a YAML text, however they are quoted or wrapped, and keeps the rest of its formatting.
     /// Returns an empty string for invalid YAML, which cannot be redacted reliably.
-    // RENAME: redact_yaml
-    pub fn yaml(&self, text: &str) -> String {
+    pub fn redact_yaml(&self, text: &str) -> String {
         // The parser reports positions in characters, not bytes.
         let mut offsets: Vec<usize> = text.char_indices().map(|(offset, _)| offset).collect();
         offsets.push(text.len());
@@ -134,7 +124,7 @@ impl Redactor {
         for event in Parser::new_from_str(text) {
             let Ok((event, span)) = event else { return String::new() };
             let Event::Scalar(value, style, ..) = event else { continue };
-            let redacted = self.text(&value);
+            let redacted = self.redact(&value);
             if *value == *redacted {
                 continue;
             }
@@ -185,9 +175,8 @@ impl std::fmt::Debug for Redactor {
 }
 
 /// Redacts the `user:password` part of every URL in a text. For use where no secret values are known.
-// RENAME: url_credentials
-pub fn text(text: &str) -> String {
-    Redactor::default().text(text)
+pub fn url_credentials(text: &str) -> String {
+    Redactor::default().redact(text)
 }
 
 /// Returns whether a character is whitespace, a control character, or a zero-width or bidirectional formatting mark.

@@ -11,8 +11,8 @@ use crate::model::percent;
 /// Encodings in which a server, a log or a file can contain a secret.
 const ENCODINGS: [fn(&str) -> String; 11] = [
     str::to_owned,
-    percent::segment,
-    |secret| percent::segment(&percent::segment(secret)),
+    percent::encode_segment,
+    |secret| percent::encode_segment(&percent::encode_segment(secret)),
     |secret| STANDARD.encode(secret),
     |secret| STANDARD.encode(secret).trim_end_matches('=').to_owned(),
     |secret| Value::from(secret).to_string(),
@@ -31,20 +31,20 @@ proptest! {
         let redactor = Redactor::new([&secret]);
         let encoded = ENCODINGS[encoding](&secret);
         let text = format!("{before} {encoded} {after}");
-        let message = redactor.message(&text, 400);
+        let message = redactor.external_message(&text, 400);
         for form in ENCODINGS.iter().map(|encoding| encoding(&secret)).chain([secret.clone()]) {
             prop_assert!(!message.contains(&form), "{form} in {message}");
         }
         // Only `external_message` handles double URL encoding (index 2) and the encodings from index 8 on.
         if encoding != 2 && encoding < 8 {
-            let value = redactor.value(&json!({"a": [text.as_str(), 1], text.as_str(): null}));
-            prop_assert!(!redactor.text(&text).contains(&secret) && !value.to_string().contains(&encoded));
+            let value = redactor.redact_json(&json!({"a": [text.as_str(), 1], text.as_str(): null}));
+            prop_assert!(!redactor.redact(&text).contains(&secret) && !value.to_string().contains(&encoded));
         }
     }
 
     #[test]
     fn keeps_text_without_secrets(text in "[a-z ]{0,40}", secret in "[A-Z0-9]{8,24}") {
-        prop_assert_eq!(Redactor::new([secret]).text(&text), text);
+        prop_assert_eq!(Redactor::new([secret]).redact(&text), text);
     }
 }
 
@@ -62,7 +62,7 @@ fn redacts_overlapping_secrets_completely() {
         ("ab", "***"),
         ("cab", "cab"),
     ] {
-        assert_eq!(redactor.text(text), redacted, "{text}");
+        assert_eq!(redactor.redact(text), redacted, "{text}");
     }
 }
 
@@ -74,7 +74,7 @@ fn redacts_only_the_userinfo_of_urls() {
         ("https://user:p@ss@h/a.git and ssh://git@h/b", "https://***@h/a.git and ssh://***@h/b"),
         ("http://minio a@b", "http://minio a@b"),
     ] {
-        assert_eq!(Redactor::default().text(text), redacted);
+        assert_eq!(Redactor::default().redact(text), redacted);
     }
 }
 
@@ -92,16 +92,16 @@ fn a_message_is_one_line_without_controls_and_credentials() {
         ("<a href=\"?t=sesame&#43;token&#x2F;==\">", "<a href=\"?t=***\">"),
         ("100% of a+b", "100% of a+b"),
     ] {
-        assert_eq!(redactor.message(input, 99), expected);
+        assert_eq!(redactor.external_message(input, 99), expected);
     }
-    assert_eq!(redactor.message(&"ä".repeat(99), 9).chars().count(), 10);
+    assert_eq!(redactor.external_message(&"ä".repeat(99), 9).chars().count(), 10);
 }
 
 #[test]
 fn values_are_redacted_however_yaml_writes_them() {
     let redactor = Redactor::new(["it's a: 'sec' !", "one two", "first\nsecond\n"]);
     let text = "a: 'it''s a: ''sec'' !'\nb: \"one\n  two\"\nc: |\n  first\n  second\nd:\n- e: |-\n    first\n    second\n\n    x\nf: g\n";
-    let redacted = redactor.yaml(text);
+    let redacted = redactor.redact_yaml(text);
     assert_eq!(redacted, "a: ***\nb: ***\nc: |\n  ***\nd:\n- e: |-\n    ***\n    x\nf: g\n");
-    assert_eq!(redactor.yaml("a: ["), "");
+    assert_eq!(redactor.redact_yaml("a: ["), "");
 }

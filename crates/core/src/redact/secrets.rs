@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::Value;
 
-use super::MIN_LENGTH;
+use super::MIN_SECRET_LENGTH;
 
 /// Environment variables that hold a forge token. Among child processes only git needs them, for credential helpers.
 pub const FORGE_TOKENS: [&str; 8] = [
@@ -35,8 +35,7 @@ pub fn is_secret(object: &Value) -> bool {
 }
 
 /// Returns whether a field name suggests that its value is a secret or refers to one.
-// RENAME: is_sensitive_key
-pub fn speaks_of_secrets(key: &str) -> bool {
+pub fn is_sensitive_key(key: &str) -> bool {
     key.to_ascii_lowercase().contains("secret_") || has_field_keyword(&normalize_key(key))
 }
 
@@ -52,11 +51,11 @@ pub fn secret_values(value: &Value) -> Vec<String> {
 pub(super) fn collect_words(value: &Value, is_sensitive: bool, found: &mut Vec<String>) {
     match value {
         Value::String(text) if is_sensitive => {
-            found.extend(text.split_whitespace().filter(|word| word.len() >= MIN_LENGTH).map(str::to_owned));
+            found.extend(text.split_whitespace().filter(|word| word.len() >= MIN_SECRET_LENGTH).map(str::to_owned));
         }
         Value::Array(items) => items.iter().for_each(|item| collect_words(item, is_sensitive, found)),
         Value::Object(fields) => {
-            fields.iter().for_each(|(key, field)| collect_words(field, is_sensitive || speaks_of_secrets(key), found));
+            fields.iter().for_each(|(key, field)| collect_words(field, is_sensitive || is_sensitive_key(key), found));
         }
         _ => {}
     }
@@ -156,7 +155,7 @@ fn collect_from_text(text: &str, found: &mut Vec<String>) {
         } else if text.contains('\n') {
             collect_from_arguments(&[line.trim()], &mut candidates);
         }
-        found.extend(candidates.into_iter().filter(|part| part.len() >= MIN_LENGTH));
+        found.extend(candidates.into_iter().filter(|part| part.len() >= MIN_SECRET_LENGTH));
     }
 }
 
@@ -169,7 +168,7 @@ fn field_secret(key: &str, value: &Value) -> Option<String> {
     let is_secret_key = is_annotation || (!is_reference && has_field_keyword(&upper));
     let text = match value {
         Value::String(text) => text.clone(),
-        Value::Number(number) => Some(number.to_string()).filter(|text| text.len() >= MIN_LENGTH)?,
+        Value::Number(number) => Some(number.to_string()).filter(|text| text.len() >= MIN_SECRET_LENGTH)?,
         _ => return None,
     };
     (is_secret_key && may_be_secret(&text)).then_some(text)

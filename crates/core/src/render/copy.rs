@@ -8,12 +8,11 @@ use serde_json::{Map, Value};
 
 use super::restore::restore_name;
 use super::template;
-use crate::model::target::SecretKey;
+use crate::model::target::SecretKeyRef;
 
 /// The input of the script's template.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-// RENAME: CopyScript
-pub struct Copies {
+pub struct CopyScript {
     /// `NAMESPACE/NAME`, for a comment.
     pub cluster: String,
     /// The value of `--copy-to`, for a comment.
@@ -27,15 +26,14 @@ pub struct Copies {
     /// One message for each item that is not copied, with the reason.
     pub left_out: Vec<String>,
     /// The storages. The one that copies go to is called `TO`.
-    pub remotes: Vec<Remote>,
+    pub remotes: Vec<RcloneRemote>,
     pub backups: Vec<BackupCopy>,
     pub binlogs: Vec<BinlogCopy>,
 }
 
 /// The rclone settings for a storage.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-// RENAME: RcloneRemote
-pub struct Remote {
+pub struct RcloneRemote {
     /// Only capitals, digits and `_`, because it becomes part of environment variable names.
     pub name: String,
     /// rclone's name for this kind of S3 server.
@@ -45,7 +43,7 @@ pub struct Remote {
     /// The Secret with the access keys. If empty, the script uses the credentials of its environment.
     pub secret: String,
     /// A CA bundle to trust in addition to the system's.
-    pub ca: Option<SecretKey>,
+    pub ca: Option<SecretKeyRef>,
     /// Whether TLS verification is off.
     pub trusts_any: bool,
 }
@@ -89,8 +87,7 @@ pub struct Destinations {
 
 /// The location of a copy, for the `backupSource` of a restore.
 #[derive(Debug, Clone, Serialize)]
-// RENAME: RestoreSource
-pub struct Source {
+pub struct RestoreSource {
     /// The context and the API server of the cluster that the data belongs to.
     pub server: String,
     pub verifies_tls: bool,
@@ -102,8 +99,7 @@ pub struct Source {
 ///
 /// # Errors
 /// Fails if a value for a comment contains a control character.
-// RENAME: render_copy_script
-pub fn script(copies: &Copies) -> anyhow::Result<String> {
+pub fn render_copy_script(copies: &CopyScript) -> anyhow::Result<String> {
     Ok(String::from_utf8(template::render("copy.sh.j2", copies)?)?)
 }
 
@@ -111,11 +107,12 @@ pub fn script(copies: &Copies) -> anyhow::Result<String> {
 ///
 /// # Errors
 /// Fails if a value for a comment contains a control character.
-// RENAME: render_copy_restore
-pub fn restore(
-    (namespace, cluster): (&str, &str),
+pub fn render_copy_restore(
+    namespace: &str,
+    cluster: &str,
     backup: &str,
-    (source, name): (&Source, &str),
+    source: &RestoreSource,
+    object_prefix: &str,
 ) -> anyhow::Result<String> {
     #[derive(Serialize)]
     struct RestoreContext<'a> {
@@ -125,9 +122,10 @@ pub fn restore(
         cluster: &'a str,
         destination: String,
         #[serde(flatten)]
-        source: &'a Source,
+        source: &'a RestoreSource,
     }
-    let destination = format!("s3://{}/{name}", source.s3.get("bucket").and_then(Value::as_str).unwrap_or_default());
+    let destination =
+        format!("s3://{}/{object_prefix}", source.s3.get("bucket").and_then(Value::as_str).unwrap_or_default());
     let name = restore_name("copy", cluster, &format!("{namespace}/{backup}"));
     let context = RestoreContext { backup, name, namespace, cluster, destination, source };
     Ok(String::from_utf8(template::render("restore-copy.yaml.j2", &context)?)?)
@@ -137,13 +135,12 @@ pub fn restore(
 ///
 /// # Errors
 /// Fails if a value for a comment contains a control character.
-// RENAME: render_pitr_section
-pub fn pitr(storage: &str, source: &Source) -> anyhow::Result<String> {
+pub fn render_pitr_section(storage: &str, source: &RestoreSource) -> anyhow::Result<String> {
     #[derive(Serialize)]
     struct PitrContext<'a> {
         storage: &'a str,
         #[serde(flatten)]
-        source: &'a Source,
+        source: &'a RestoreSource,
     }
     Ok(String::from_utf8(template::render("restore-binlogs.yaml.j2", &PitrContext { storage, source })?)?)
 }

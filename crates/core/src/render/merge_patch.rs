@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use super::yaml_edit::{KeyRename, YamlFile, write_document};
 use crate::failure::{Failure, refused};
 use crate::model::backup::Schedule;
-use crate::model::cluster::Carrier;
-use crate::model::object::below;
-use crate::plan::Change;
+use crate::model::cluster::BackupSource;
+use crate::model::object::child_pointer;
+use crate::plan::BackupChange;
 
 /// A schedule's `retention` replaces the older field `keep`.
 pub const SCHEDULE_RENAMES: &[KeyRename] = &[KeyRename { from: "keep", to: "retention" }];
@@ -26,19 +26,19 @@ impl MergePatch {
     ///
     /// # Errors
     /// Refuses to move a schedule that `spec` does not have.
-    pub fn new(spec: &Value, changes: &[Change]) -> Result<Self, Failure> {
+    pub fn new(spec: &Value, changes: &[BackupChange]) -> Result<Self, Failure> {
         let mut patch = json!({});
 
         for change in changes {
             match change {
-                Change::AddStorage { name, value, .. } => patch["storages"][name] = value.clone(),
-                Change::RemoveStorage { name } if spec["storages"].get(name).is_none() => {}
-                Change::RemoveStorage { name } => patch["storages"][name] = Value::Null,
-                Change::SetStorageField { storage, field, now, .. } => {
+                BackupChange::AddStorage { name, value, .. } => patch["storages"][name] = value.clone(),
+                BackupChange::RemoveStorage { name } if spec["storages"].get(name).is_none() => {}
+                BackupChange::RemoveStorage { name } => patch["storages"][name] = Value::Null,
+                BackupChange::SetStorageField { storage, field, now, .. } => {
                     *field.iter().fold(&mut patch["storages"][storage], |parent, key| &mut parent[key]) = now.clone();
                 }
-                Change::SetPitr { field, now, .. } => patch["pitr"][field] = now.clone(),
-                Change::MoveSchedule { was, now } => {
+                BackupChange::SetPitr { field, now, .. } => patch["pitr"][field] = now.clone(),
+                BackupChange::MoveSchedule { was, now } => {
                     if patch["schedule"].is_null() {
                         patch["schedule"] = spec["schedule"].clone();
                     }
@@ -61,7 +61,7 @@ impl MergePatch {
     }
 
     /// Returns a file with a strategic merge patch.
-    pub fn render(&self, carrier: &Carrier, cluster_name: &str) -> Vec<u8> {
+    pub fn render(&self, carrier: &BackupSource, cluster_name: &str) -> Vec<u8> {
         let object = &carrier.object;
         let mut document = json!({
             "apiVersion": format!("{}/{}", object.group, object.version),
@@ -74,7 +74,7 @@ impl MergePatch {
     }
 
     /// Returns a file with a JSON 6902 patch that has the same effect on `spec`.
-    pub fn render_operations(&self, carrier: &Carrier, spec: &Value, cluster_name: &str) -> Vec<u8> {
+    pub fn render_operations(&self, carrier: &BackupSource, spec: &Value, cluster_name: &str) -> Vec<u8> {
         let mut operations = Vec::new();
         collect_operations(&self.0, spec, &carrier.block, &mut operations);
 
@@ -82,7 +82,7 @@ impl MergePatch {
     }
 
     /// Adds the patch to a file that [`Self::render`] wrote earlier. Returns `None` if its lines cannot be edited.
-    pub fn extend_file(&self, file: &[u8], carrier: &Carrier) -> Option<Vec<u8>> {
+    pub fn extend_file(&self, file: &[u8], carrier: &BackupSource) -> Option<Vec<u8>> {
         let mut file = YamlFile::parse(file)?;
         let [document] = file.documents() else { return None };
         let mut document = document.clone();
@@ -101,7 +101,7 @@ impl MergePatch {
 }
 
 /// Returns the keys that lead to the backup spec.
-fn split_pointer(carrier: &Carrier) -> Vec<&str> {
+fn split_pointer(carrier: &BackupSource) -> Vec<&str> {
     carrier.block.split('/').skip(1).collect()
 }
 
@@ -137,7 +137,7 @@ fn collect_operations(patch: &Value, target: &Value, pointer: &str, operations: 
     match patch {
         Value::Object(fields) if target.is_object() => {
             for (key, value) in fields {
-                collect_operations(value, &target[key], &below(pointer, key), operations);
+                collect_operations(value, &target[key], &child_pointer(pointer, key), operations);
             }
         }
         // `remove` alone would fail once the base no longer has the field.

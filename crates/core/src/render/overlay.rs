@@ -7,17 +7,16 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::json;
 
-use super::yaml_edit::{Item, PatchTarget};
+use super::yaml_edit::{KustomizationItem, PatchTarget};
 use super::{patch, template};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::plan::Change;
+use crate::plan::BackupChange;
 
 /// The files that an overlay may have. Any other file in its folder belongs to the user.
-// RENAME: OVERLAY_FILES
-pub const FILES: [&str; 3] = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"];
+pub const OVERLAY_FILES: [&str; 3] = ["backup-patch.yaml", "incident.yaml", "kustomization.yaml"];
 
 /// How the overlay takes effect (docs/architecture.md "The overlay").
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -34,19 +33,17 @@ pub enum ActivationMethod {
 pub struct Overlay {
     pub files: BTreeMap<RepoPath, Vec<u8>>,
     /// The entry to add to the root's kustomization.
-    pub item: Item,
+    pub item: KustomizationItem,
 }
 
 /// The location of an overlay and the cluster that it patches.
-// RENAME: OverlayPlacement
-pub struct Site<'a> {
+pub struct OverlayPlacement<'a> {
     /// The folder of the root.
     pub root: &'a RepoPath,
     /// The folder of the overlay.
     pub folder: &'a RepoPath,
     /// The cluster's name as it appears in comments.
-    // RENAME: cluster_name
-    pub shown: &'a str,
+    pub cluster_name: &'a str,
     /// The patch target that selects the cluster.
     pub target: PatchTarget,
 }
@@ -55,32 +52,33 @@ pub struct Site<'a> {
 ///
 /// # Errors
 /// Fails if a change does not apply to `cluster`, or if a template rejects a value.
-// RENAME: render_overlay
-pub fn render(
-    placement: &Site,
+pub fn render_overlay(
+    placement: &OverlayPlacement,
     incident: &Incident,
-    changes: &[Change],
+    changes: &[BackupChange],
     cluster: &Cluster,
     method: ActivationMethod,
 ) -> anyhow::Result<Overlay> {
     let target = placement.target.clone();
-    let patch = patch::patch(incident, changes, cluster, placement.shown)?;
+    let patch = patch::render_backup_patch(incident, changes, cluster, placement.cluster_name)?;
     let record = template::render("incident.yaml.j2", &json!({"i": incident}))?;
     let mut files = BTreeMap::from([
         (placement.folder.join("backup-patch.yaml")?, patch),
         (placement.folder.join("incident.yaml")?, record),
     ]);
-    let relative = placement.folder.below(placement.root).unwrap_or_default().to_owned();
+    let relative = placement.folder.relative_to(placement.root).unwrap_or_default().to_owned();
     let item = match method {
         ActivationMethod::Component => {
             let context = json!({
-                "id": incident.id, "stage": incident.stage, "cluster": placement.shown, "patch": "backup-patch.yaml", "target": target,
+                "id": incident.id, "stage": incident.stage, "cluster": placement.cluster_name, "patch": "backup-patch.yaml", "target": target,
             });
             let kustomization = template::render("overlay-kustomization.yaml.j2", &context)?;
             files.insert(placement.folder.join("kustomization.yaml")?, kustomization);
-            Item { path: relative, target: None }
+            KustomizationItem { path: relative, target: None }
         }
-        ActivationMethod::Append => Item { path: format!("{relative}/backup-patch.yaml"), target: Some(target) },
+        ActivationMethod::Append => {
+            KustomizationItem { path: format!("{relative}/backup-patch.yaml"), target: Some(target) }
+        }
     };
     Ok(Overlay { files, item })
 }
@@ -115,7 +113,6 @@ pub fn lenient_patch_target(object: &ObjectId) -> PatchTarget {
 ///
 /// # Errors
 /// Fails if the template rejects a value.
-// RENAME: render_new_kustomization
-pub fn created_kustomization(resources: &[String]) -> anyhow::Result<Vec<u8>> {
+pub fn render_new_kustomization(resources: &[String]) -> anyhow::Result<Vec<u8>> {
     template::render("created-kustomization.yaml.j2", &json!({"resources": resources}))
 }

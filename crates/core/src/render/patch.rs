@@ -13,12 +13,11 @@ use crate::failure::refused;
 use crate::model::backup::Schedule;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, EXPIRY_ANNOTATION, Incident, Stage};
-use crate::model::object::below;
-use crate::plan::{Change, StorageRole};
+use crate::model::object::child_pointer;
+use crate::plan::{BackupChange, StorageRole};
 
 /// The path of an operation that changes nothing.
-// RENAME: NO_OP_PATH
-pub const IDLE: &str = "/kind";
+pub const NO_OP_PATH: &str = "/kind";
 
 /// Operations that share one explanatory comment.
 #[derive(Debug, Clone, PartialEq, Serialize)]
@@ -42,14 +41,13 @@ struct PatchOperation {
 ///
 /// # Errors
 /// Refuses to move a schedule that `cluster` lacks, or to add a storage that the template cannot write.
-// RENAME: render_backup_patch
-pub fn patch(
+pub fn render_backup_patch(
     incident: &Incident,
-    changes: &[Change],
+    changes: &[BackupChange],
     cluster: &Cluster,
     cluster_name: &str,
 ) -> anyhow::Result<Vec<u8>> {
-    let mut builder = PatchBuilder { cluster, spec_pointer: &cluster.carrier.block, created_parents: Vec::new() };
+    let mut builder = PatchBuilder { cluster, spec_pointer: &cluster.backup_source.block, created_parents: Vec::new() };
     let steps: Vec<PatchStep> =
         changes.iter().map(|change| builder.build_step(incident, change)).collect::<anyhow::Result<_>>()?;
     let mut steps = merge_steps(steps);
@@ -99,7 +97,11 @@ fn no_op_step(cluster: &Cluster) -> PatchStep {
     let comment = "The manifests say all of it: stage cleanup removes this overlay.".to_owned();
     PatchStep {
         comment,
-        ops: vec![PatchOperation { kind: "test", path: IDLE.to_owned(), value: json!(cluster.carrier.object.kind) }],
+        ops: vec![PatchOperation {
+            kind: "test",
+            path: NO_OP_PATH.to_owned(),
+            value: json!(cluster.backup_source.object.kind),
+        }],
     }
 }
 
@@ -126,18 +128,18 @@ struct PatchBuilder<'a> {
 }
 
 impl PatchBuilder<'_> {
-    fn build_step(&mut self, incident: &Incident, change: &Change) -> anyhow::Result<PatchStep> {
+    fn build_step(&mut self, incident: &Incident, change: &BackupChange) -> anyhow::Result<PatchStep> {
         match change {
-            Change::AddStorage { name, value, role } => self.add_storage(name, value, *role),
-            Change::RemoveStorage { name } => Ok(PatchStep {
+            BackupChange::AddStorage { name, value, role } => self.add_storage(name, value, *role),
+            BackupChange::RemoveStorage { name } => Ok(PatchStep {
                 comment: "No backup is there any more.".to_owned(),
                 ops: self.remove(&["storages", name]),
             }),
-            Change::SetStorageField { storage, field, now, .. } => {
+            BackupChange::SetStorageField { storage, field, now, .. } => {
                 Ok(self.set_storage_field(incident, storage, field, now))
             }
-            Change::MoveSchedule { was, now } => self.move_schedule(was, now),
-            Change::SetPitr { field, now, .. } => Ok(self.set_pitr(incident, field, now)),
+            BackupChange::MoveSchedule { was, now } => self.move_schedule(was, now),
+            BackupChange::SetPitr { field, now, .. } => Ok(self.set_pitr(incident, field, now)),
         }
     }
 
@@ -156,7 +158,7 @@ impl PatchBuilder<'_> {
             }
         };
         let mut ops = self.create_parents(&["storages"]);
-        ops.push(storage::add_operation(&below(&format!("{}/storages", self.spec_pointer), name), value)?);
+        ops.push(storage::add_operation(&child_pointer(&format!("{}/storages", self.spec_pointer), name), value)?);
         Ok(PatchStep { comment, ops })
     }
 
@@ -301,5 +303,5 @@ impl PatchBuilder<'_> {
 }
 
 fn pointer(path: &[&str]) -> String {
-    path.iter().fold(String::new(), |pointer, part| below(&pointer, part))
+    path.iter().fold(String::new(), |pointer, part| child_pointer(&pointer, part))
 }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::model::backup::{Backup, Storage};
-use crate::model::object::{Object, ObjectId, below};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::object::{Object, ObjectId, child_pointer};
 use crate::plan::ClusterPlan;
 
 const CHANGES_APPLIED: &str = "every change is in effect";
@@ -43,8 +43,7 @@ pub struct Mismatch {
 }
 
 /// The plans of one root and its builds before and after the change.
-// RENAME: ProofInput
-pub struct Claim<'a> {
+pub struct ProofInput<'a> {
     /// The plans of this root's clusters.
     pub plans: &'a [&'a ClusterPlan],
     /// The build of the base.
@@ -59,10 +58,10 @@ pub struct Claim<'a> {
 ///
 /// # Errors
 /// Returns the first condition that does not hold.
-pub fn prove(input: &Claim) -> Result<(), Box<Mismatch>> {
+pub fn prove(input: &ProofInput) -> Result<(), Box<Mismatch>> {
     let after: BTreeMap<&ObjectId, &Object> = input.after.iter().map(|object| (&object.id, *object)).collect();
     for plan in input.plans {
-        let carrier = &plan.cluster.carrier;
+        let carrier = &plan.cluster.backup_source;
         let object = after.get(&carrier.object).ok_or_else(|| {
             Box::new(Mismatch {
                 condition: CHANGES_APPLIED,
@@ -78,8 +77,8 @@ pub fn prove(input: &Claim) -> Result<(), Box<Mismatch>> {
     check_rest_unchanged(input, &after)
 }
 
-fn check_backup_spec(input: &Claim, plan: &ClusterPlan, found: &Value) -> Result<(), Box<Mismatch>> {
-    let carrier = &plan.cluster.carrier;
+fn check_backup_spec(input: &ProofInput, plan: &ClusterPlan, found: &Value) -> Result<(), Box<Mismatch>> {
+    let carrier = &plan.cluster.backup_source;
     let mismatch = |condition: &'static str, path: &str, wanted: Option<&Value>, found: Option<&Value>| {
         Box::new(Mismatch {
             condition,
@@ -94,8 +93,8 @@ fn check_backup_spec(input: &Claim, plan: &ClusterPlan, found: &Value) -> Result
         return Err(mismatch(CHANGES_APPLIED, &difference.path, difference.wanted, difference.found));
     }
 
-    let backup =
-        Backup::read(found).map_err(|_| mismatch(CHANGES_APPLIED, "", Some(&plan.desired.value), Some(found)))?;
+    let backup = BackupSpec::from_value(found)
+        .map_err(|_| mismatch(CHANGES_APPLIED, "", Some(&plan.desired.value), Some(found)))?;
     if let Some(name) = find_missing_storage(&backup) {
         return Err(mismatch(STORAGES_EXIST, &format!("/storages/{name}"), None, None));
     }
@@ -119,15 +118,16 @@ fn check_backup_spec(input: &Claim, plan: &ClusterPlan, found: &Value) -> Result
 }
 
 /// Returns a storage that is used but not defined.
-fn find_missing_storage(backup: &Backup) -> Option<&str> {
-    let mut referenced = backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.pitr_on());
+fn find_missing_storage(backup: &BackupSpec) -> Option<&str> {
+    let mut referenced =
+        backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.active_pitr_storage());
     referenced.find(|name| !backup.storages.contains_key(*name))
 }
 
 /// Returns a newly referenced Secret that the build does not produce and the user did not declare.
-fn find_unknown_secret(input: &Claim, plan: &ClusterPlan, backup: &Backup) -> Option<String> {
+fn find_unknown_secret(input: &ProofInput, plan: &ClusterPlan, backup: &BackupSpec) -> Option<String> {
     let referenced =
-        |backup: &Backup| -> BTreeSet<String> { backup.storages.values().flat_map(referenced_secrets).collect() };
+        |backup: &BackupSpec| -> BTreeSet<String> { backup.storages.values().flat_map(referenced_secrets).collect() };
     let produced = produced_secrets(input.after, plan.cluster.id.namespace.as_deref());
     let before = referenced(&plan.cluster.backup);
     let is_known = |name: &String| produced.contains(name) || input.declared.contains(name) || before.contains(name);
@@ -145,12 +145,17 @@ pub fn produced_secrets(objects: &[&Object], namespace: Option<&str>) -> BTreeSe
         (Some(actual), Some(wanted)) => actual == wanted,
         _ => true,
     };
-    objects.iter().filter(is_in_namespace).filter_map(|object| object.made_secret()).map(str::to_owned).collect()
+    objects
+        .iter()
+        .filter(is_in_namespace)
+        .filter_map(|object| object.provided_secret_name())
+        .map(str::to_owned)
+        .collect()
 }
 
-fn find_unplanned_schedule_change<'a>(plan: &'a ClusterPlan, after: &'a Backup) -> Option<ValueDifference<'a>> {
+fn find_unplanned_schedule_change<'a>(plan: &'a ClusterPlan, after: &'a BackupSpec) -> Option<ValueDifference<'a>> {
     let moved: BTreeSet<&str> =
-        plan.incident.iter().flat_map(|incident| &incident.schedules).map(|moved| moved.now.as_str()).collect();
+        plan.incident.iter().flat_map(|incident| &incident.schedules).map(|moved| moved.new_name.as_str()).collect();
     for (index, (old, new)) in plan.cluster.backup.schedules.iter().zip(&after.schedules).enumerate() {
         if old != new && !moved.contains(new.name.as_str()) {
             let path = format!("/schedule/{index}");
@@ -161,9 +166,12 @@ fn find_unplanned_schedule_change<'a>(plan: &'a ClusterPlan, after: &'a Backup) 
 }
 
 /// Checks that nothing changed outside the backup specs of the planned clusters.
-fn check_rest_unchanged(input: &Claim, after: &BTreeMap<&ObjectId, &Object>) -> Result<(), Box<Mismatch>> {
-    let spec_pointers: BTreeMap<&ObjectId, &str> =
-        input.plans.iter().map(|plan| (&plan.cluster.carrier.object, plan.cluster.carrier.block.as_str())).collect();
+fn check_rest_unchanged(input: &ProofInput, after: &BTreeMap<&ObjectId, &Object>) -> Result<(), Box<Mismatch>> {
+    let spec_pointers: BTreeMap<&ObjectId, &str> = input
+        .plans
+        .iter()
+        .map(|plan| (&plan.cluster.backup_source.object, plan.cluster.backup_source.block.as_str()))
+        .collect();
     let before: BTreeMap<&ObjectId, &Object> = input.before.iter().map(|object| (&object.id, *object)).collect();
     let ids: BTreeSet<&ObjectId> = before.keys().chain(after.keys()).copied().collect();
     for id in ids.into_iter().filter(|id| before.get(id) != after.get(id)) {
@@ -206,7 +214,8 @@ fn first_difference<'a>(
     match (wanted, found) {
         (Some(Value::Object(wanted)), Some(Value::Object(found))) => {
             let keys: BTreeSet<&String> = wanted.keys().chain(found.keys()).collect();
-            keys.into_iter().find_map(|key| first_difference(wanted.get(key), found.get(key), below(&path, key)))
+            keys.into_iter()
+                .find_map(|key| first_difference(wanted.get(key), found.get(key), child_pointer(&path, key)))
         }
         (Some(Value::Array(wanted)), Some(Value::Array(found))) => {
             let length = wanted.len().max(found.len());

@@ -13,8 +13,8 @@ use crate::model::yaml;
 ///
 /// Returns `None` if a moved schedule may have been renamed, or if leeward did not write the patch.
 pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Option<Vec<u8>> {
-    let document = yaml::documents(std::str::from_utf8(patch).ok()?).ok()?.pop()?;
-    let prefix = format!("{}/schedule/", cluster.carrier.block);
+    let document = yaml::parse_documents(std::str::from_utf8(patch).ok()?).ok()?.pop()?;
+    let prefix = format!("{}/schedule/", cluster.backup_source.block);
     let index_of = |operation| split_path(operation, &prefix).map(|(index, _)| index);
     let field_of = |operation| split_path(operation, &prefix).map_or("", |(_, field)| field);
     let operations: Vec<&Value> = document.as_array()?.iter().collect();
@@ -22,7 +22,7 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
     let schedules = &cluster.backup.schedules;
     let has_unmoved_schedule = schedules.iter().any(|schedule| {
         incident.from.storages.contains(&schedule.storage)
-            && !incident.schedules.iter().any(|moved| moved.was == schedule.name)
+            && !incident.schedules.iter().any(|moved| moved.original_name == schedule.name)
     });
 
     let mut rebased = Vec::new();
@@ -36,7 +36,7 @@ pub fn rebase_patch(patch: &[u8], incident: &Incident, cluster: &Cluster) -> Opt
         // The patch of a planned move does not name its schedules. They are in the order of the incident's record.
         let tests = || group.iter().copied().filter(|operation| operation["op"] == "test");
         let tested_name = tests().find(|test| field_of(*test) == "name").and_then(|test| test["value"].as_str());
-        let name = tested_name.unwrap_or(&recorded.next()?.was);
+        let name = tested_name.unwrap_or(&recorded.next()?.original_name);
         let index = match schedules.iter().position(|schedule| schedule.name == name) {
             Some(index) => index,
             None if has_unmoved_schedule => return None,

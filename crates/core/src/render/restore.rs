@@ -12,12 +12,10 @@ const MAX_INCIDENT_CHARS: usize = 10;
 
 /// A backup to restore.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-// RENAME: RestoreManifest
-pub struct Restore {
+pub struct RestoreManifest {
     /// Describes the backup in a comment.
     #[serde(rename = "description")]
-    // RENAME: description
-    pub what: String,
+    pub description: String,
     /// The name of the restore.
     pub name: String,
     /// The Backup object.
@@ -26,8 +24,7 @@ pub struct Restore {
     pub binlogs: String,
     /// Explains in a comment why `binlogs` is empty.
     #[serde(rename = "no_binlogs_reason")]
-    // RENAME: no_binlogs_reason
-    pub why: String,
+    pub no_binlogs_reason: String,
 }
 
 /// Returns `restore-LABEL-INCIDENT-CHECKSUM`. The checksum of the Backup's name keeps the names of restores distinct.
@@ -41,13 +38,12 @@ pub fn restore_name(label: &str, incident: &str, backup: &str) -> String {
 ///
 /// # Errors
 /// Fails if a value for a comment contains a line break or another control character.
-// RENAME: render_restores
-pub fn restores(cluster: &str, namespace: &str, restores: &[Restore]) -> anyhow::Result<Vec<u8>> {
+pub fn render_restores(cluster: &str, namespace: &str, restores: &[RestoreManifest]) -> anyhow::Result<Vec<u8>> {
     #[derive(Serialize)]
     struct RestoresContext<'a> {
         cluster: &'a str,
         namespace: &'a str,
-        restores: &'a [Restore],
+        restores: &'a [RestoreManifest],
     }
     let file =
         String::from_utf8(template::render("restore.yaml.j2", &RestoresContext { cluster, namespace, restores })?)?;
@@ -70,15 +66,16 @@ mod tests {
 
     #[test]
     fn a_restore_names_binlogs_only_where_they_are_known_to_reach_back() {
-        let restore = |binlogs: &str, reason: &str| Restore {
-            what: "the newest backup on minio-b: yes".to_owned(),
+        let restore = |binlogs: &str, reason: &str| RestoreManifest {
+            description: "the newest backup on minio-b: yes".to_owned(),
             name: restore_name("new", "minio-a-1122-with-a-long", "on"),
             backup: "on".to_owned(),
             binlogs: binlogs.to_owned(),
-            why: reason.to_owned(),
+            no_binlogs_reason: reason.to_owned(),
         };
-        let file = restores("cluster1", "pxc", &[restore("minio-b-binlogs", ""), restore("", "no binlogs reach back")])
-            .unwrap();
+        let file =
+            render_restores("cluster1", "pxc", &[restore("minio-b-binlogs", ""), restore("", "no binlogs reach back")])
+                .unwrap();
         let expected = "\
 # Restores of cluster1, made by `leeward verify`. Nothing applies this file: read it first.
 # One restore at a time: the first is as it would be applied, the other has a mark before each line.
@@ -109,6 +106,9 @@ spec:
 #   backupName: \"on\"
 ";
         assert_eq!(String::from_utf8(file).unwrap(), expected);
-        assert!(restores("c", "n", &[Restore { what: "a\nb".to_owned(), ..restore("", "") }]).is_err());
+        assert!(
+            render_restores("c", "n", &[RestoreManifest { description: "a\nb".to_owned(), ..restore("", "") }])
+                .is_err()
+        );
     }
 }

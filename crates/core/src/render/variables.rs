@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::model::backup::Schedule;
 use crate::model::incident::Incident;
 use crate::model::substitution::Substitution;
-use crate::plan::{Change, POD_FIELDS};
+use crate::plan::{BackupChange, POD_FIELDS};
 
 /// A backup spec as kustomize builds it, with the substitution that Flux applies afterwards.
 pub struct Variables<'a> {
@@ -20,7 +20,7 @@ pub struct Variables<'a> {
 
 impl Variables<'_> {
     /// Returns the changes with each value that came from a variable replaced by that variable.
-    pub fn restore(&self, changes: &[Change], incident: &Incident) -> Vec<Change> {
+    pub fn restore(&self, changes: &[BackupChange], incident: &Incident) -> Vec<BackupChange> {
         let mut changes = changes.to_vec();
         if self.substitution.is_none() {
             return changes;
@@ -28,12 +28,12 @@ impl Variables<'_> {
 
         for change in &mut changes {
             match change {
-                Change::AddStorage { value, .. } => self.restore_storage(value, incident),
-                Change::RemoveStorage { name } | Change::SetStorageField { storage: name, .. } => {
+                BackupChange::AddStorage { value, .. } => self.restore_storage(value, incident),
+                BackupChange::RemoveStorage { name } | BackupChange::SetStorageField { storage: name, .. } => {
                     *name = self.storage_key(name).to_owned();
                 }
-                Change::MoveSchedule { was, now } => self.restore_schedule(was, now),
-                Change::SetPitr { .. } => {}
+                BackupChange::MoveSchedule { was, now } => self.restore_schedule(was, now),
+                BackupChange::SetPitr { .. } => {}
             }
         }
         changes
@@ -101,7 +101,7 @@ impl Variables<'_> {
             _ => {
                 let mut substituted = written.clone();
                 if let Some(substitution) = self.substitution {
-                    substitution.fill(&mut substituted);
+                    substitution.apply(&mut substituted);
                 }
                 if substituted == *value {
                     value.clone_from(written);
@@ -117,7 +117,7 @@ impl Variables<'_> {
     }
 
     fn substitute_text(&self, text: &str) -> String {
-        self.substitution.map_or_else(|| text.to_owned(), |substitution| substitution.text(text))
+        self.substitution.map_or_else(|| text.to_owned(), |substitution| substitution.apply_to_str(text))
     }
 }
 

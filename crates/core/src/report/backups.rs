@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 use serde::Serialize;
 
-use super::clock::lasting;
-use super::phrases::counted;
+use super::clock::format_duration;
+use super::phrases::pluralize;
 use super::writer::TextWriter;
 use super::{Report, StyledText, next_step};
-use crate::backups::{HeldBackup, Kept};
+use crate::backups::{RetainedBackup, RetentionReason};
 use crate::suggestion::Hint;
-use crate::verify::size;
+use crate::verify::format_size;
 
 const HEADERS: [&str; 6] = ["BACKUP", "STORAGE", "STATE", "AGE", "SIZE", "STAYS UNTIL"];
 
@@ -28,7 +28,7 @@ pub struct BackupsReport {
     /// The storages that backups are on.
     pub storages: Vec<StorageLine>,
     /// The backups, the oldest first.
-    pub backups: Vec<HeldLine>,
+    pub backups: Vec<RetainedBackupLine>,
     /// The errors of reads that failed.
     pub trouble: Vec<String>,
     /// The script for `--copy-to`. It replaces the text output.
@@ -47,20 +47,17 @@ pub struct StorageLine {
     pub backups: usize,
     /// The number of those that stay until a user deletes them.
     #[serde(rename = "for_somebody")]
-    // RENAME: kept_indefinitely
-    pub for_somebody: usize,
+    pub kept_indefinitely: usize,
     /// The estimated time at which retention deletes the last of the others.
     #[serde(rename = "about")]
-    // RENAME: estimated_deletion
-    pub about: Option<Timestamp>,
+    pub estimated_deletion: Option<Timestamp>,
     /// The Secrets that these Backups need.
     pub secrets: BTreeSet<String>,
 }
 
 /// A backup and its retention.
 #[derive(Debug, Clone, Serialize)]
-// RENAME: RetainedBackupLine
-pub struct HeldLine {
+pub struct RetainedBackupLine {
     pub name: String,
     pub storage: String,
     pub schedule: Option<String>,
@@ -77,8 +74,7 @@ pub struct HeldLine {
     pub runs_left: Option<u64>,
     /// The time of that deletion, assuming that every run succeeds.
     #[serde(rename = "about")]
-    // RENAME: estimated_deletion
-    pub about: Option<Timestamp>,
+    pub estimated_deletion: Option<Timestamp>,
     /// Whether its data stays in the storage when the Backup object is deleted.
     pub leaves_data: bool,
     /// The text of the column `STAYS UNTIL`.
@@ -86,9 +82,8 @@ pub struct HeldLine {
     pub until: String,
 }
 
-impl HeldLine {
-    // RENAME: new
-    pub fn of(retained: &HeldBackup, bytes: Option<u64>) -> Self {
+impl RetainedBackupLine {
+    pub fn new(retained: &RetainedBackup, bytes: Option<u64>) -> Self {
         let backup = &retained.backup;
         Self {
             name: backup.meta.name.clone(),
@@ -99,9 +94,9 @@ impl HeldLine {
             completed: backup.completed,
             destination: backup.destination.clone(),
             bytes,
-            kept: retained.kept.as_str(),
+            kept: retained.reason.as_str(),
             runs_left: retained.runs_left,
-            about: retained.about,
+            estimated_deletion: retained.estimated_deletion,
             leaves_data: retained.leaves_data,
             until: describe_retention(retained),
         }
@@ -110,15 +105,15 @@ impl HeldLine {
 
 impl StorageLine {
     /// Summarizes the backups on the storage `name`.
-    // RENAME: new
-    pub fn of(name: &str, is_used: bool, retained: &[HeldBackup]) -> Self {
-        let on_storage: Vec<&HeldBackup> = retained.iter().filter(|retained| retained.backup.storage == name).collect();
+    pub fn new(name: &str, is_used: bool, retained: &[RetainedBackup]) -> Self {
+        let on_storage: Vec<&RetainedBackup> =
+            retained.iter().filter(|retained| retained.backup.storage == name).collect();
         Self {
             name: name.to_owned(),
             is_used,
             backups: on_storage.len(),
-            for_somebody: on_storage.iter().filter(|retained| retained.kept.is_for_somebody()).count(),
-            about: on_storage.iter().filter_map(|retained| retained.about).max(),
+            kept_indefinitely: on_storage.iter().filter(|retained| retained.reason.needs_manual_deletion()).count(),
+            estimated_deletion: on_storage.iter().filter_map(|retained| retained.estimated_deletion).max(),
             secrets: on_storage.iter().flat_map(|retained| retained.secrets.clone()).collect(),
         }
     }
@@ -126,17 +121,20 @@ impl StorageLine {
     /// Explains why a storage that is no longer written to is still needed.
     fn describe_remaining_backups(&self) -> String {
         let mut parts = Vec::new();
-        if self.for_somebody > 0 {
-            parts.push(counted(self.for_somebody, "stays until you delete it", "stay until you delete them"));
+        if self.kept_indefinitely > 0 {
+            parts.push(pluralize(self.kept_indefinitely, "stays until you delete it", "stay until you delete them"));
         }
 
-        let expiring = self.backups - self.for_somebody;
+        let expiring = self.backups - self.kept_indefinitely;
         if expiring > 0 {
-            let last_day = self.about.map(|time| format!(", the last about {}", format_day(time))).unwrap_or_default();
-            parts.push(counted(expiring, "goes by itself", "go by themselves") + &last_day);
+            let last_day = self
+                .estimated_deletion
+                .map(|time| format!(", the last about {}", format_day(time)))
+                .unwrap_or_default();
+            parts.push(pluralize(expiring, "goes by itself", "go by themselves") + &last_day);
         }
 
-        let backups = counted(self.backups, "backup needs it", "backups need it");
+        let backups = pluralize(self.backups, "backup needs it", "backups need it");
         format!("{}: nothing writes there any more. {backups}: {}", self.name, parts.join(", "))
     }
 }
@@ -146,23 +144,25 @@ fn format_day(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d").to_string()
 }
 
-fn describe_retention(retained: &HeldBackup) -> String {
+fn describe_retention(retained: &RetainedBackup) -> String {
     let schedule = retained.backup.schedule.as_deref().filter(|name| !name.is_empty()).unwrap_or("its schedule");
-    let description = match (retained.kept, retained.runs_left, retained.about) {
-        (Kept::Retention, Some(0), _) => format!("retention of {schedule} deletes it now"),
-        (Kept::Retention, _, Some(time)) => format!("about {}, by retention of {schedule}", format_day(time)),
-        (Kept::Retention, runs, None) => {
-            format!("{} of {schedule}", counted(runs.unwrap_or_default(), "more good backup", "more good backups"))
+    let description = match (retained.reason, retained.runs_left, retained.estimated_deletion) {
+        (RetentionReason::Retention, Some(0), _) => format!("retention of {schedule} deletes it now"),
+        (RetentionReason::Retention, _, Some(time)) => {
+            format!("about {}, by retention of {schedule}", format_day(time))
         }
-        (Kept::Unfinished, ..) => "not finished".to_owned(),
-        (Kept::Deleting, ..) => "being deleted; needs its storage for that".to_owned(),
-        (Kept::OnDemand, ..) => "you delete it: on-demand".to_owned(),
-        (Kept::Failed, ..) => "you delete it: failed".to_owned(),
-        (Kept::ScheduleGone, ..) => format!("you delete it: {schedule} is no schedule any more"),
-        (Kept::LegacyLabels, ..) => "you delete it: retention ignores its old labels".to_owned(),
-        (Kept::NoLimit, ..) => format!("you delete it: {schedule} keeps all"),
+        (RetentionReason::Retention, runs, None) => {
+            format!("{} of {schedule}", pluralize(runs.unwrap_or_default(), "more good backup", "more good backups"))
+        }
+        (RetentionReason::Unfinished, ..) => "not finished".to_owned(),
+        (RetentionReason::Deleting, ..) => "being deleted; needs its storage for that".to_owned(),
+        (RetentionReason::OnDemand, ..) => "you delete it: on-demand".to_owned(),
+        (RetentionReason::Failed, ..) => "you delete it: failed".to_owned(),
+        (RetentionReason::ScheduleGone, ..) => format!("you delete it: {schedule} is no schedule any more"),
+        (RetentionReason::LegacyLabels, ..) => "you delete it: retention ignores its old labels".to_owned(),
+        (RetentionReason::NoLimit, ..) => format!("you delete it: {schedule} keeps all"),
     };
-    let keeps_data = retained.kept == Kept::Retention && retained.leaves_data;
+    let keeps_data = retained.reason == RetentionReason::Retention && retained.leaves_data;
     if keeps_data { format!("{description}; its data stays") } else { description }
 }
 
@@ -184,19 +184,21 @@ impl Report for BackupsReport {
         for storage in self.storages.iter().filter(|storage| !storage.is_used) {
             writer.sentence(&storage.describe_remaining_backups());
         }
-        let age = |line: &HeldLine| line.created.map(|time| lasting(self.at.duration_since(time).as_secs()));
+        let age = |line: &RetainedBackupLine| {
+            line.created.map(|time| format_duration(self.at.duration_since(time).as_secs()))
+        };
         let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-        let row = |line: &HeldLine| {
+        let row = |line: &RetainedBackupLine| {
             let name = line.name.clone();
             let storage = line.storage.clone();
             let state = line.state.clone();
-            vec![name, storage, state, or_dash(age(line)), or_dash(line.bytes.map(size)), line.until.clone()]
+            vec![name, storage, state, or_dash(age(line)), or_dash(line.bytes.map(format_size)), line.until.clone()]
         };
         if !self.backups.is_empty() {
             writer.table(&HEADERS, self.backups.iter().map(row));
         }
         writer.rows("unchecked", &self.trouble);
-        writer.next(&self.next);
+        writer.next_commands(&self.next);
         writer.finish()
     }
 }
@@ -212,21 +214,34 @@ mod tests {
     fn describes_how_long_each_backup_is_kept() {
         let describe = |kept, runs_left, about: Option<&str>, leaves_data| {
             let labels = json!({"percona.com/backup-ancestor": "1a2b3-daily"});
-            let backup = BackupObject::read(&json!({"metadata": {"name": "b", "labels": labels}}));
+            let backup = BackupObject::from_value(&json!({"metadata": {"name": "b", "labels": labels}}));
             let about = about.map(|at| at.parse().unwrap());
-            describe_retention(&HeldBackup { backup, kept, runs_left, about, leaves_data, secrets: Vec::new() })
+            describe_retention(&RetainedBackup {
+                backup,
+                reason: kept,
+                runs_left,
+                estimated_deletion: about,
+                leaves_data,
+                secrets: Vec::new(),
+            })
         };
         let day = Some("2026-11-23T03:00:00Z");
-        assert_eq!(describe(Kept::Retention, Some(1), day, false), "about 2026-11-23, by retention of daily");
         assert_eq!(
-            describe(Kept::Retention, Some(1), day, true),
+            describe(RetentionReason::Retention, Some(1), day, false),
+            "about 2026-11-23, by retention of daily"
+        );
+        assert_eq!(
+            describe(RetentionReason::Retention, Some(1), day, true),
             "about 2026-11-23, by retention of daily; its data stays"
         );
-        assert_eq!(describe(Kept::Retention, Some(2), None, false), "2 more good backups of daily");
-        assert_eq!(describe(Kept::Retention, Some(0), day, false), "retention of daily deletes it now");
-        assert_eq!(describe(Kept::ScheduleGone, None, None, true), "you delete it: daily is no schedule any more");
-        assert_eq!(describe(Kept::NoLimit, None, None, false), "you delete it: daily keeps all");
-        assert_eq!(describe(Kept::Deleting, None, None, false), "being deleted; needs its storage for that");
-        assert_eq!(describe(Kept::Unfinished, None, None, false), "not finished");
+        assert_eq!(describe(RetentionReason::Retention, Some(2), None, false), "2 more good backups of daily");
+        assert_eq!(describe(RetentionReason::Retention, Some(0), day, false), "retention of daily deletes it now");
+        assert_eq!(
+            describe(RetentionReason::ScheduleGone, None, None, true),
+            "you delete it: daily is no schedule any more"
+        );
+        assert_eq!(describe(RetentionReason::NoLimit, None, None, false), "you delete it: daily keeps all");
+        assert_eq!(describe(RetentionReason::Deleting, None, None, false), "being deleted; needs its storage for that");
+        assert_eq!(describe(RetentionReason::Unfinished, None, None, false), "not finished");
     }
 }

@@ -8,9 +8,11 @@ use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::phrases::{counted, names};
+use super::phrases::{pluralize, quote_names};
 use super::writer::{TextWriter, WARNING};
-use crate::diagnose::clock::{ClockFrom, FirstLoss, Good, PitrState, Restorable, RiskClock, ScheduleClock};
+use crate::diagnose::clock::{
+    ClockFrom, FirstLoss, PitrState, RestorePoint, RiskClock, ScheduleClock, SuccessfulBackup,
+};
 
 const NO_BACKUP: &str = "all data: there is no usable backup";
 
@@ -24,20 +26,17 @@ pub struct ClockReport {
 }
 
 impl ClockReport {
-    // RENAME: new
-    pub fn of(clock: &RiskClock, cluster: &str) -> Self {
+    pub fn new(clock: &RiskClock, cluster: &str) -> Self {
         Self { cluster: cluster.to_owned(), clock: clock.clone() }
     }
 }
 
-// RENAME: format_time
-pub(super) fn minute(time: Timestamp) -> String {
+pub(super) fn format_time(time: Timestamp) -> String {
     time.strftime("%Y-%m-%d %H:%M UTC").to_string()
 }
 
 /// Returns a duration in its two largest units: `3 d 7 h`, `7 h 12 min`, `41 min`.
-// RENAME: format_duration
-pub fn lasting(seconds: i64) -> String {
+pub fn format_duration(seconds: i64) -> String {
     let minutes = seconds.max(0) / 60;
     match (minutes / 1440, minutes / 60 % 24, minutes % 60) {
         (0, 0, 0) => "less than a minute".to_owned(),
@@ -50,8 +49,7 @@ pub fn lasting(seconds: i64) -> String {
 }
 
 /// Returns every value of the clock as a `topic: sentence` line.
-// RENAME: detail_lines
-pub(super) fn lines(report: &ClockReport) -> Vec<String> {
+pub(super) fn detail_lines(report: &ClockReport) -> Vec<String> {
     let clock = &report.clock;
     let mut entries: Vec<(&str, String)> = Vec::new();
     entries.extend(describe_deadline(clock).map(|text| ("act before", text)));
@@ -59,7 +57,7 @@ pub(super) fn lines(report: &ClockReport) -> Vec<String> {
     entries.extend(describe_newest_backup(clock).map(|text| ("newest backup", text)));
     entries.push(("point in time", describe_pitr(clock)));
     entries.extend(clock.schedules.iter().filter_map(describe_missed_runs).map(|text| ("missed", text)));
-    let next_run = |schedule: &ScheduleClock| Some(format!("`{}` {}", schedule.name, minute(schedule.next?)));
+    let next_run = |schedule: &ScheduleClock| Some(format!("`{}` {}", schedule.name, format_time(schedule.next?)));
     let next_runs: Vec<String> = clock.schedules.iter().filter_map(next_run).collect();
     if !next_runs.is_empty() {
         entries.push(("due next", next_runs.join(", ")));
@@ -68,7 +66,7 @@ pub(super) fn lines(report: &ClockReport) -> Vec<String> {
     if !clock.being_deleted.is_empty() {
         entries.push((
             "being deleted",
-            format!("{}: the data is lost once the storage answers", names(&clock.being_deleted)),
+            format!("{}: the data is lost once the storage answers", quote_names(&clock.being_deleted)),
         ));
     }
     if clock.schedules.iter().any(|schedule| schedule.keeps.is_some()) {
@@ -83,8 +81,7 @@ pub(super) fn lines(report: &ClockReport) -> Vec<String> {
 }
 
 /// Writes the clusters without a backup, the risk and deadline of the cluster with the least time, and every warning.
-// RENAME: write_summary
-pub(super) fn urgent<'a>(writer: &mut TextWriter, clocks: impl IntoIterator<Item = &'a ClockReport>) {
+pub(super) fn write_summary<'a>(writer: &mut TextWriter, clocks: impl IntoIterator<Item = &'a ClockReport>) {
     let clocks: Vec<&ClockReport> = clocks.into_iter().collect();
     let lacks_backup = |report: &&ClockReport| report.clock.from != ClockFrom::Git && report.clock.restorable.is_none();
     let unprotected: Vec<&str> =
@@ -107,7 +104,7 @@ pub(super) fn urgent<'a>(writer: &mut TextWriter, clocks: impl IntoIterator<Item
 
 fn describe_deadline(clock: &RiskClock) -> Option<String> {
     let deadline = clock.act_before.as_ref()?;
-    Some(format!("{}: {}", minute(deadline.at), explain_deadline(deadline.reason, deadline.is_past)))
+    Some(format!("{}: {}", format_time(deadline.at), explain_deadline(deadline.reason, deadline.is_past)))
 }
 
 fn explain_deadline(reason: FirstLoss, is_past: bool) -> &'static str {
@@ -131,11 +128,12 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
     let Some((seconds, point)) = clock.at_risk_seconds.zip(clock.restorable.as_ref()) else {
         return Some(NO_BACKUP.to_owned());
     };
-    let describe_point = |point: &Restorable| {
+    let describe_point = |point: &RestorePoint| {
         let source = if point.by_binlogs { "binlogs after" } else { "end of" };
-        format!("{} ({source} `{}`)", minute(point.at), point.backup)
+        format!("{} ({source} `{}`)", format_time(point.at), point.backup)
     };
-    let risk = format!("the changes of the last {}. You can restore to {}", lasting(seconds), describe_point(point));
+    let risk =
+        format!("the changes of the last {}. You can restore to {}", format_duration(seconds), describe_point(point));
     let Some(failed_storage) = &point.needs else { return Some(risk) };
     let fallback = clock.restorable_without_failed.as_ref();
     let otherwise = fallback
@@ -145,10 +143,10 @@ fn describe_risk(clock: &RiskClock) -> Option<String> {
 
 /// Describes the newest backup, and the newest one outside the failed storage.
 fn describe_newest_backup(clock: &RiskClock) -> Option<String> {
-    let describe_backup = |backup: &Good| {
+    let describe_backup = |backup: &SuccessfulBackup| {
         let schedule = backup.schedule.as_deref().filter(|name| !name.is_empty());
         let schedule = schedule.map(|name| format!("`{name}` ")).unwrap_or_default();
-        format!("{} ({schedule}on `{}`)", minute(backup.at), backup.storage)
+        format!("{} ({schedule}on `{}`)", format_time(backup.at), backup.storage)
     };
     let newest = describe_backup(clock.newest_backup.as_ref()?);
     let is_on_failed = clock.restorable.as_ref().is_some_and(|point| point.needs.is_some());
@@ -167,7 +165,7 @@ fn describe_pitr(clock: &RiskClock) -> String {
         pitr.failed_storage.as_ref().map(|name| format!(", into `{name}`, which failed")).unwrap_or_default();
     let reach = match (pitr.state, pitr.until, &pitr.backup) {
         (PitrState::Off, ..) => "off".to_owned(),
-        (PitrState::Until, Some(until), _) => format!("reaches to {}", minute(until)),
+        (PitrState::Until, Some(until), _) => format!("reaches to {}", format_time(until)),
         (PitrState::Gap, _, Some(backup)) => {
             format!("binlogs after `{backup}` have a gap: it does not work until the next full backup")
         }
@@ -180,8 +178,8 @@ fn describe_pitr(clock: &RiskClock) -> String {
 fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
     let missed = schedule.missed.as_ref()?;
     let describe_runs = |count: u32, singular: &str, plural: &str, first: Option<Timestamp>| {
-        let since = first.map(|first| format!(" (first {})", minute(first))).unwrap_or_default();
-        (count > 0).then(|| counted(count, singular, plural) + &since)
+        let since = first.map(|first| format!(" (first {})", format_time(first))).unwrap_or_default();
+        (count > 0).then(|| pluralize(count, singular, plural) + &since)
     };
     let failed = describe_runs(missed.failed, "backup failed", "backups failed", missed.first_failed);
     let not_started =
@@ -192,16 +190,16 @@ fn describe_missed_runs(schedule: &ScheduleClock) -> Option<String> {
 
 fn describe_bucket_lifecycle(clock: &RiskClock) -> Option<String> {
     let rule = clock.lifecycle.as_ref()?;
-    let newest = rule.newest.map(|time| format!(": the newest good backup not before {}", minute(time)));
+    let newest = rule.newest.map(|time| format!(": the newest good backup not before {}", format_time(time)));
     Some(format!("after {} days{}", rule.days, newest.unwrap_or_default()))
 }
 
 fn describe_binlog_expiry(clock: &RiskClock) -> Option<String> {
     let binlogs = clock.binlogs.as_ref()?;
-    let Some(kept) = binlogs.expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(lasting) else {
+    let Some(kept) = binlogs.expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(format_duration) else {
         return Some("the nodes never purge them by age".to_owned());
     };
-    let safe = binlogs.safe_until.map(|time| format!(", the ones that are needed until {}", minute(time)));
+    let safe = binlogs.safe_until.map(|time| format!(", the ones that are needed until {}", format_time(time)));
     Some(format!("the nodes keep them for {kept}{}", safe.unwrap_or_default()))
 }
 

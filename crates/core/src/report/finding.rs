@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::phrases::few;
+use super::phrases::abbreviate_list;
 use super::writer::{INDENT, Label, REFUSED, TextWriter, WARNING};
 use crate::model::finding::Finding;
 use crate::suggestion::Hint;
@@ -19,8 +19,7 @@ pub struct FindingLine {
     pub level: String,
     /// The message.
     #[serde(rename = "fact")]
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     /// The suggested fix.
     pub hint: Option<Hint>,
 }
@@ -34,15 +33,13 @@ const ALWAYS_LISTED: [&str; 3] = ["cluster-left-out", "kustomization-unreadable"
 const UNREAD: &str = "unread";
 
 impl FindingLine {
-    // RENAME: read_error
-    pub(super) fn unread(fact: &str, hint: Option<&Hint>) -> Self {
-        Self { id: String::new(), level: UNREAD.to_owned(), fact: fact.to_owned(), hint: hint.cloned() }
+    pub(super) fn read_error(fact: &str, hint: Option<&Hint>) -> Self {
+        Self { id: String::new(), level: UNREAD.to_owned(), message: fact.to_owned(), hint: hint.cloned() }
     }
 
-    // RENAME: new
-    pub fn of(finding: &Finding) -> Self {
-        let Finding { id, level, fact, hint } = finding.clone();
-        Self { id: id.to_owned(), level: level.as_str().to_owned(), fact, hint }
+    pub fn new(finding: &Finding) -> Self {
+        let Finding { id, level, message: fact, hint } = finding.clone();
+        Self { id: id.to_owned(), level: level.as_str().to_owned(), message: fact, hint }
     }
     fn label(&self) -> Label {
         match self.level.as_str() {
@@ -74,10 +71,10 @@ impl SharedFinding<'_> {
         let mut line = self.finding.clone();
         if self.subjects.len() == subject_count {
             if subject_count > 1 {
-                line.fact.push_str(" (all)");
+                line.message.push_str(" (all)");
             }
         } else if !self.subjects.is_empty() {
-            line.fact = format!("{} ({})", line.fact, few(&self.subjects));
+            line.message = format!("{} ({})", line.message, abbreviate_list(&self.subjects));
         }
 
         line
@@ -91,7 +88,7 @@ impl TextWriter {
             let separator = if finding.id.is_empty() { "" } else { ": " };
 
             self.repeat_label();
-            self.rows(finding.label(), [format!("{}{separator}{}", finding.id, finding.fact)]);
+            self.rows(finding.label(), [format!("{}{separator}{}", finding.id, finding.message)]);
             self.hint(INDENT, finding.hint.as_ref());
         }
     }
@@ -100,15 +97,14 @@ impl TextWriter {
     ///
     /// Each finding comes with the name of its cluster or object, or with `""` if it applies to the whole run.
     /// `subject_count` is the number of clusters or objects in the report.
-    // RENAME: important_findings
-    pub(super) fn urgent<'a>(
+    pub(super) fn important_findings<'a>(
         &mut self,
         subject_count: usize,
         findings: impl IntoIterator<Item = (&'a str, FindingLine)>,
     ) {
         let mut merged = BTreeMap::new();
         for (subject, finding) in findings.into_iter().filter(|(_, finding)| finding.level != "note") {
-            let key = (finding.rank(), finding.id.clone(), finding.fact.clone());
+            let key = (finding.rank(), finding.id.clone(), finding.message.clone());
             let shared = merged.entry(key).or_insert(SharedFinding { finding, subjects: Vec::new() });
             if !subject.is_empty() {
                 shared.subjects.push(subject);

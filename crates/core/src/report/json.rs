@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::escape;
-use crate::failure::Kind;
+use crate::failure::FailureKind;
 
 pub(super) const VERSION: u32 = 1;
 
@@ -27,14 +27,12 @@ struct FailureBody<'a> {
     hint: Option<&'a str>,
 }
 
-// RENAME: failure_json
-pub fn failure(kind: Kind, error: &str, causes: &[String], hint: Option<&str>) -> String {
-    answer("Failure", &FailureBody { reason: kind.as_str(), exit_code: kind.exit_code(), error, causes, hint })
+pub fn failure_json(kind: FailureKind, error: &str, causes: &[String], hint: Option<&str>) -> String {
+    to_document("Failure", &FailureBody { reason: kind.as_str(), exit_code: kind.exit_code(), error, causes, hint })
 }
 
 /// Returns pretty-printed JSON with a final line break.
-// RENAME: to_document
-pub(super) fn answer<T: Serialize>(kind: &str, body: &T) -> String {
+pub(super) fn to_document<T: Serialize>(kind: &str, body: &T) -> String {
     let text = serde_json::to_string_pretty(&Envelope { version: VERSION, kind, body });
     escape::escaped_json(text.expect("reports have only string keys")) + "\n"
 }

@@ -4,7 +4,7 @@
 
 use serde::Serialize;
 
-use super::phrases::{counted, few, grouped};
+use super::phrases::{abbreviate_list, group_by_key, pluralize};
 use super::writer::{TextWriter, WARNING};
 use super::{Report, StyledText, next_step};
 use crate::publish::Delivery;
@@ -31,7 +31,7 @@ pub struct KeyReport {
     pub clusters: Vec<String>,
     /// Whether every call was allowed; null if that is not known.
     pub works: Option<bool>,
-    pub places: Vec<KeyPlace>,
+    pub places: Vec<KeyFolder>,
     /// The Secrets that were checked for the old key before it was disabled.
     pub secrets: Vec<String>,
     /// How each Secret gets the new key.
@@ -44,8 +44,7 @@ pub struct KeyReport {
 
 /// A folder that backups use.
 #[derive(Debug, Clone, Serialize)]
-// RENAME: KeyFolder
-pub struct KeyPlace {
+pub struct KeyFolder {
     /// `BUCKET/PREFIX`.
     pub path: String,
     pub calls: Vec<KeyCall>,
@@ -86,7 +85,7 @@ impl KeyCall {
 
 impl KeyReport {
     /// Returns whether the key works, or `None` if no call was refused but some had no clear response.
-    pub fn verdict(places: &[KeyPlace]) -> Option<bool> {
+    pub fn verdict(places: &[KeyFolder]) -> Option<bool> {
         let any_call_is =
             |answer: &str| places.iter().flat_map(|folder| &folder.calls).any(|call| call.answer == answer);
         if any_call_is("refused") { Some(false) } else { (!any_call_is("unknown")).then_some(true) }
@@ -97,15 +96,16 @@ impl KeyReport {
         let Self { storage, file, places, .. } = self;
         let calls = places.iter().flat_map(|folder| folder.calls.iter().map(|call| (call, folder.path.as_str())));
         let deciding_answer = if self.works.is_none() { "unknown" } else { "refused" };
-        let grouped = grouped(calls);
+        let grouped = group_by_key(calls);
         let Some((call, folders)) = grouped.iter().find(|(call, _)| call.answer == deciding_answer) else {
-            let folders = counted(places.len(), "folder", "folders");
+            let folders = pluralize(places.len(), "folder", "folders");
             return match self.operation {
                 "made" => format!("Made a key and wrote it to {file}. It works on {storage}, in {folders}"),
                 _ => format!("The key in {file} works on {storage}, in {folders}"),
             };
         };
-        let folders = if folders.len() == places.len() && places.len() > 1 { "every folder" } else { &few(folders) };
+        let folders =
+            if folders.len() == places.len() && places.len() > 1 { "every folder" } else { &abbreviate_list(folders) };
         let operation = call.operation;
         let why = call.why.as_deref().unwrap_or_default();
         match self.works {
@@ -120,7 +120,7 @@ impl KeyReport {
         let mut writer = TextWriter::default();
         let outcome =
             if self.operation == "revoked" { "Disabled the old key" } else { "The old key was disabled already" };
-        let clusters = counted(self.clusters.len(), "cluster", "clusters");
+        let clusters = pluralize(self.clusters.len(), "cluster", "clusters");
         writer.sentence(&format!("{outcome}: {}. No Secret of {clusters} has it", self.storage));
         writer.rows(WARNING, &self.warnings);
         if with_details {
@@ -144,7 +144,7 @@ impl KeyReport {
             MAX_LISTED_SECRETS.min(self.deliveries.len())
         });
         for delivery in listed {
-            writer.sentence(&format!("  {}", delivery.shown()));
+            writer.sentence(&format!("  {}", delivery.summary()));
             delivery.commands.iter().for_each(|command| writer.line(&format!("    {command}")));
         }
         if !omitted.is_empty() {
@@ -184,7 +184,7 @@ impl Report for KeyReport {
             writer.rows("clusters", [self.clusters.join(", ")].iter().filter(|names| !names.is_empty()));
             // Folders with the same results share a table.
             for ((calls, is_wider), folders) in
-                grouped(self.places.iter().map(|folder| ((&folder.calls, folder.is_wider), folder.path.as_str())))
+                group_by_key(self.places.iter().map(|folder| ((&folder.calls, folder.is_wider), folder.path.as_str())))
             {
                 writer.rows("folders", [folders.join(", ")]);
                 let scope_check =
@@ -195,7 +195,7 @@ impl Report for KeyReport {
         }
         writer.rows(WARNING, &self.warnings);
         self.write_deliveries(&mut writer, with_details);
-        writer.next(&self.next);
+        writer.next_commands(&self.next);
         writer.finish()
     }
 }
@@ -206,13 +206,13 @@ mod tests {
 
     /// Returns the output for folders with these results of `ListObjects` and `PutObject`.
     fn output(answers: &[[CallResult; 2]]) -> String {
-        let folder = |(number, [list, put]): (usize, &[CallResult; 2])| KeyPlace {
+        let folder = |(number, [list, put]): (usize, &[CallResult; 2])| KeyFolder {
             path: format!("b/c{number}"),
             calls: vec![KeyCall::new("ListObjects", list.clone()), KeyCall::new("PutObject", put.clone())],
             is_wider: None,
             left: None,
         };
-        let places: Vec<KeyPlace> = answers.iter().enumerate().map(folder).collect();
+        let places: Vec<KeyFolder> = answers.iter().enumerate().map(folder).collect();
         let report = KeyReport {
             operation: "tested",
             storage: "minio-a".to_owned(),

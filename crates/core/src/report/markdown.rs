@@ -9,8 +9,7 @@ use regex::Regex;
 /// Matches a run of backticks that would need a longer fence than `MARKUP_BYTES` allows for.
 static LONG_BACKTICK_RUN: LazyLock<Regex> = LazyLock::new(|| Regex::new("`{65,}").expect("the pattern is constant"));
 /// The bytes that are reserved in each part for the marker, the heading, the fences and the `details` element.
-// RENAME: MARKUP_BYTES
-pub(super) const FRAME: usize = 400;
+pub(super) const MARKUP_BYTES: usize = 400;
 const MIN_COMMENT_BYTES: usize = 2_000;
 const TRUNCATION_NOTICE: &str = "\nCut to fit.\n";
 
@@ -54,7 +53,7 @@ fn paginate(short: &str, details: &str, limit: usize) -> Vec<String> {
 
 /// Splits `text` between lines so that each part fits into `limit` bytes with its markup. Truncates longer lines.
 fn split(text: &str, limit: usize) -> Vec<String> {
-    let capacity = limit.saturating_sub(FRAME);
+    let capacity = limit.saturating_sub(MARKUP_BYTES);
     let mut parts = vec![String::new()];
     for line in LONG_BACKTICK_RUN.replace_all(text, "…").lines() {
         let end = line.floor_char_boundary(capacity.saturating_sub("…\n".len()));

@@ -23,24 +23,25 @@ mod verdict;
 mod withdrawal;
 mod writer;
 
-pub use backups::{BackupsReport, HeldLine, StorageLine};
-pub use clock::{ClockReport, lasting};
+pub use backups::{BackupsReport, RetainedBackupLine, StorageLine};
+pub use clock::{ClockReport, format_duration};
 pub use diagnosis::DiagnosisReport;
 pub use escape::escaped;
 pub use finding::FindingLine;
-pub use json::failure;
-pub use key::{KeyCall, KeyPlace, KeyReport};
-pub use overview::{Overview, Unread, overview};
-pub use phrases::few;
+pub use json::failure_json;
+pub use key::{KeyCall, KeyFolder, KeyReport};
+pub use overview::{Overview, OverviewError, render_overview};
+pub use phrases::abbreviate_list;
 pub use plan::{
-    ClusterReport, FileLine, PlanReport, Proof, ProposalLine, PullLine, RefusalLine, changed_lines, unified,
+    BuildProof, ClusterReport, FileLine, PlanReport, ProposalLine, PullRequestResult, RefusalLine, changed_lines,
+    unified_diff,
 };
-pub use preview::{PreviewReport, Summary};
+pub use preview::{PreviewReport, PreviewSummary};
 pub use pull::{ClusterFollowUp, FollowUp, pull_body, pull_title};
-pub use revision::BaseLine;
-pub use status::{IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine, Standing, StatusReport};
+pub use revision::RevisionLine;
+pub use status::{IncidentGitState, IncidentLine, LiveBackup, LiveLine, ProposedLine, PullRequestLine, StatusReport};
 pub use styled::{Style, StyledText};
-pub use verdict::{BackupLine, ClusterLine, VerdictReport, verdict_read};
+pub use verdict::{BackupLine, ClusterLine, VerdictReport, parse_verdict};
 pub use withdrawal::{RemoteLine, Removal, WithdrawalReport};
 
 use serde::Serialize;
@@ -62,7 +63,7 @@ pub trait Report: Serialize + Sized {
     }
 
     fn json(&self) -> String {
-        json::answer(Self::KIND, self)
+        json::to_document(Self::KIND, self)
     }
 
     fn markdown(&self, max_bytes: usize) -> String {

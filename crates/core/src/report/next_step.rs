@@ -32,7 +32,7 @@ pub(super) struct Next {
 
 #[expect(clippy::ref_option, reason = "serde passes a reference to the field")]
 pub(super) fn serialize<S: Serializer>(next: &Option<Hint>, serializer: S) -> Result<S::Ok, S::Error> {
-    let next = next.clone().map(|hint| hint.redacted(redact::text));
+    let next = next.clone().map(|hint| hint.redacted(redact::url_credentials));
     let next_step = match &next {
         Some(Hint::Command(command)) => describe(command),
         _ => None,

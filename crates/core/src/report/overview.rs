@@ -1,14 +1,13 @@
 //! The output of `leeward` without a subcommand, for a repository that has no open incident.
 
-use super::phrases::{counted, names};
+use super::phrases::{pluralize, quote_names};
 use super::writer::TextWriter;
 use crate::suggestion::Hint;
 
 /// A summary of the clusters in a repository.
 pub struct Overview {
     /// Whether the incidents could be read.
-    // RENAME: are_incidents_known
-    pub is_known: bool,
+    pub are_incidents_known: bool,
     /// How many clusters there are.
     pub clusters: usize,
     /// The storages that they back up to.
@@ -16,41 +15,36 @@ pub struct Overview {
     /// The clusters that leeward cannot change, each with its files.
     pub unmanaged: Vec<String>,
     /// Warnings about access keys that expire soon.
-    // RENAME: expiring_keys
-    pub ending: Vec<String>,
-    // RENAME: read_errors
-    pub unread: Vec<Unread>,
+    pub expiring_keys: Vec<String>,
+    pub read_errors: Vec<OverviewError>,
     /// The commands that find the cause of failed backups.
     pub next: Vec<Hint>,
 }
 
 /// A part of the repository that could not be read.
-// RENAME: OverviewError
-pub struct Unread {
-    // RENAME: message
-    pub fact: String,
+pub struct OverviewError {
+    pub message: String,
     pub hint: Option<Hint>,
 }
 
-// RENAME: render_overview
-pub fn overview(report: &Overview) -> String {
+pub fn render_overview(report: &Overview) -> String {
     let mut writer = TextWriter::default();
-    if report.is_known {
+    if report.are_incidents_known {
         let clusters = match (report.clusters, report.storages.as_slice()) {
             (0, _) if !report.unmanaged.is_empty() => String::new(),
             (0, _) => "No cluster was found.".to_owned(),
-            (count, []) => format!("{}.", counted(count, "cluster has no backups", "clusters have no backups")),
+            (count, []) => format!("{}.", pluralize(count, "cluster has no backups", "clusters have no backups")),
             (count, storages) => {
-                format!("{} to {}.", counted(count, "cluster backs up", "clusters back up"), names(storages))
+                format!("{} to {}.", pluralize(count, "cluster backs up", "clusters back up"), quote_names(storages))
             }
         };
         writer.sentence(&format!("No open incident. {clusters}"));
     }
-    report.ending.iter().for_each(|message| writer.sentence(&format!("warning: {message}")));
+    report.expiring_keys.iter().for_each(|message| writer.sentence(&format!("warning: {message}")));
     for cluster in &report.unmanaged {
         writer.sentence(&format!("leeward cannot change {cluster}."));
     }
-    for Unread { fact: message, hint } in &report.unread {
+    for OverviewError { message, hint } in &report.read_errors {
         writer.sentence(&format!("not read: {message}"));
         writer.hint(0, hint.as_ref());
     }

@@ -6,20 +6,17 @@ use std::fmt::Display;
 const MAX_NAMES: usize = 4;
 
 /// Returns, for example, `1 backup failed` or `2 backups failed`.
-// RENAME: pluralize
-pub(super) fn counted(count: impl Copy + Display + From<u8> + PartialEq, singular: &str, plural: &str) -> String {
+pub(super) fn pluralize(count: impl Copy + Display + From<u8> + PartialEq, singular: &str, plural: &str) -> String {
     format!("{count} {}", if count == 1.into() { singular } else { plural })
 }
 
 /// Returns the names in backticks, separated by commas.
-// RENAME: quote_names
-pub(super) fn names(names: &[String]) -> String {
+pub(super) fn quote_names(names: &[String]) -> String {
     format!("`{}`", names.join("`, `"))
 }
 
 /// Joins names with commas, and shortens a long list to `a, b, c … and 5 more`.
-// RENAME: abbreviate_list
-pub fn few(names: &[impl AsRef<str>]) -> String {
+pub fn abbreviate_list(names: &[impl AsRef<str>]) -> String {
     let (listed, omitted) = names.split_at(if names.len() > MAX_NAMES { MAX_NAMES - 1 } else { names.len() });
     let listed = listed.iter().map(AsRef::as_ref).collect::<Vec<&str>>().join(", ");
 
@@ -27,8 +24,7 @@ pub fn few(names: &[impl AsRef<str>]) -> String {
 }
 
 /// Groups values by their keys, in the order in which the keys first appear.
-// RENAME: group_by_key
-pub(super) fn grouped<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
+pub(super) fn group_by_key<K: PartialEq, V>(pairs: impl IntoIterator<Item = (K, V)>) -> Vec<(K, Vec<V>)> {
     let mut groups: Vec<(K, Vec<V>)> = Vec::new();
     for (key, value) in pairs {
         match groups.iter_mut().find(|(existing, _)| *existing == key) {

@@ -45,7 +45,7 @@ pub fn pull_body(
     let short = text(&report, false);
     let closing_sections = follow_up.to_markdown(&report);
     let max_bytes = max_bytes.saturating_sub(closing_sections.len());
-    if short.len() + text(&report, true).len() + markdown::FRAME > max_bytes {
+    if short.len() + text(&report, true).len() + markdown::MARKUP_BYTES > max_bytes {
         report.clusters.iter_mut().for_each(|cluster| cluster.diff.clear());
     }
     markdown::page(&report.heading(), &short, &text(&report, true), max_bytes) + &closing_sections

@@ -2,10 +2,10 @@
 
 use serde::Serialize;
 
-use super::phrases::few;
-use super::revision::short;
+use super::phrases::abbreviate_list;
+use super::revision::abbreviate_commit;
 use super::writer::TextWriter;
-use super::{PullLine, Report, StyledText, next_step};
+use super::{PullRequestResult, Report, StyledText, next_step};
 use crate::model::incident::Stage;
 use crate::suggestion::Hint;
 
@@ -22,7 +22,7 @@ pub struct WithdrawalReport {
     /// The result for the remote branch; null if there is no remote.
     pub remote: Option<RemoteLine>,
     /// The pull request that was closed, or the last one; null if there is none, or the forge was not asked.
-    pub pull_request: Option<PullLine>,
+    pub pull_request: Option<PullRequestResult>,
     /// If there was nothing to withdraw, the incidents with an open proposal, the most similar name first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub open: Vec<String>,
@@ -64,24 +64,24 @@ impl Report for WithdrawalReport {
         };
         // Many forges close a pull request themselves when its branch is deleted.
         let is_closed =
-            |pull: &&PullLine| pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed");
+            |pull: &&PullRequestResult| pull.state == "closed" && (self.commit.is_some() || pull.operation == "closed");
         let closed = self.pull_request.as_ref().filter(is_closed);
         match &self.commit {
             Some(commit) => {
                 let locations = locations_with(Removal::Removed).join(" and ");
-                writer.line(&format!("removed   {} {locations}, was {}", self.branch, short(commit)));
+                writer.line(&format!("removed   {} {locations}, was {}", self.branch, abbreviate_commit(commit)));
             }
             None if closed.is_none() => {
                 let locations = locations_with(Removal::Absent).join(" or ");
                 writer.line(&format!("nothing to withdraw: no open proposal on {} {locations}", self.branch));
-                writer.rows("open", (!self.open.is_empty()).then(|| few(&self.open)));
+                writer.rows("open", (!self.open.is_empty()).then(|| abbreviate_list(&self.open)));
             }
             None => {}
         }
         if let Some(pull) = closed {
             writer.line(&format!("closed    {}", pull.url));
         }
-        writer.next(&self.next);
+        writer.next_commands(&self.next);
         writer.finish()
     }
 }

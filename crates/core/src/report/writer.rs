@@ -10,7 +10,7 @@
 //! All text is escaped, so names from a repository cannot control the terminal.
 
 use super::escape::escaped;
-use super::phrases::{few, grouped};
+use super::phrases::{abbreviate_list, group_by_key};
 use super::{Style, StyledText};
 use crate::redact;
 use crate::suggestion::Hint;
@@ -73,12 +73,15 @@ impl TextWriter {
     /// Writes each text as a wrapped row.
     pub(super) fn rows(&mut self, label: impl Into<Label> + Copy, texts: impl IntoIterator<Item = impl AsRef<str>>) {
         for text in texts {
-            self.exact(label, wrapped(text.as_ref(), WIDTH - INDENT));
+            self.unwrapped_rows(label, wrapped(text.as_ref(), WIDTH - INDENT));
         }
     }
 
-    // RENAME: unwrapped_rows
-    pub(super) fn exact(&mut self, label: impl Into<Label> + Copy, lines: impl IntoIterator<Item = impl AsRef<str>>) {
+    pub(super) fn unwrapped_rows(
+        &mut self,
+        label: impl Into<Label> + Copy,
+        lines: impl IntoIterator<Item = impl AsRef<str>>,
+    ) {
         for line in lines {
             self.styled_row(label, Style::Plain, line.as_ref());
         }
@@ -121,20 +124,18 @@ impl TextWriter {
     }
 
     /// Writes pairs of a name and a message. Names with the same message share a line.
-    // RENAME: grouped_messages
-    pub(super) fn alike(&mut self, messages: impl IntoIterator<Item = (String, String)>) {
-        for (message, names) in grouped(messages.into_iter().map(|(name, message)| (message, name))) {
+    pub(super) fn grouped_messages(&mut self, messages: impl IntoIterator<Item = (String, String)>) {
+        for (message, names) in group_by_key(messages.into_iter().map(|(name, message)| (message, name))) {
             if !message.is_empty() {
-                self.sentence(&format!("  {}: {message}", few(&names)));
+                self.sentence(&format!("  {}: {message}", abbreviate_list(&names)));
             }
         }
     }
 
     /// Writes `Next:` with the commands, on the same line if there is only one and it fits.
-    // RENAME: next_commands
-    pub(super) fn next<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
+    pub(super) fn next_commands<'a>(&mut self, commands: impl IntoIterator<Item = &'a Hint>) {
         let commands: Vec<String> =
-            commands.into_iter().map(|hint| hint.clone().redacted(redact::text).to_string()).collect();
+            commands.into_iter().map(|hint| hint.clone().redacted(redact::url_credentials).to_string()).collect();
         if commands.is_empty() {
             return;
         }

@@ -4,42 +4,39 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::argo::Argo;
-use super::flux::Flux;
-use super::revision::Carries;
+use super::argo::ArgoApplication;
+use super::flux::FluxKustomization;
+use super::revision::ContainsChange;
 use super::verdict::{Check, CheckName};
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::object::{Object, ObjectId};
 use crate::model::shell::kubectl_command;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 
 /// The state of the Flux or Argo CD object that deploys the cluster. The strings are its display name.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ControllerState
-pub enum Applier<'a> {
-    Flux(Flux<'a>),
-    Argo(Argo<'a>),
+pub enum ControllerState<'a> {
+    Flux(FluxKustomization<'a>),
+    Argo(ArgoApplication<'a>),
     /// Git declares the object, but it does not exist on this API server.
     Absent(&'a str),
     /// The object exists, but deploys another folder, or to another cluster, than Git declares.
-    // RENAME: Mismatched
-    Elsewhere {
+    Mismatched {
         name: &'a str,
         manifest: &'a serde_json::Value,
     },
-    Unread(&'a str, &'a Trouble),
+    Unread(&'a str, &'a RequestError),
     /// Neither Git nor the live cluster names a controller.
-    // RENAME: Unknown
-    Nobody,
+    Unknown,
 }
 
-impl Applier<'_> {
+impl ControllerState<'_> {
     /// Returns the commits in the controller's status. The caller looks up in Git which of them contain the change.
     pub fn commits(&self) -> Vec<String> {
         match self {
             Self::Flux(flux) => flux.commits(),
             Self::Argo(argo) => argo.commits(),
-            Self::Absent(_) | Self::Elsewhere { .. } | Self::Unread(..) | Self::Nobody => Vec::new(),
+            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread(..) | Self::Unknown => Vec::new(),
         }
     }
 
@@ -48,31 +45,30 @@ impl Applier<'_> {
         match self {
             Self::Flux(flux) => flux.applied_at(),
             Self::Argo(argo) => argo.applied_at(),
-            Self::Absent(_) | Self::Elsewhere { .. } | Self::Unread(..) | Self::Nobody => None,
+            Self::Absent(_) | Self::Mismatched { .. } | Self::Unread(..) | Self::Unknown => None,
         }
     }
 }
 
 /// Runs the check. `commits` says for each of the controller's commits whether it contains the change.
-// RENAME: check_applied
-pub fn applied(controller: &Applier<'_>, commits: &BTreeMap<String, Carries>) -> Check {
-    let has_change = |id: &str| commits.get(id).copied().unwrap_or(Carries::Unknown);
+pub fn check_applied(controller: &ControllerState<'_>, commits: &BTreeMap<String, ContainsChange>) -> Check {
+    let has_change = |id: &str| commits.get(id).copied().unwrap_or(ContainsChange::Unknown);
     match controller {
-        Applier::Flux(flux) => flux.check(&has_change),
-        Applier::Argo(argo) => argo.check(&has_change),
-        Applier::Absent(name) => {
+        ControllerState::Flux(flux) => flux.check(&has_change),
+        ControllerState::Argo(argo) => argo.check(&has_change),
+        ControllerState::Absent(name) => {
             let message = format!("`{name}`, which applies this root according to Git, is not on this cluster");
             Check::failed(CheckName::Applied, message).hint(Hint::flag("--context", placeholder("NAME")))
         }
-        Applier::Elsewhere { name, manifest } => {
+        ControllerState::Mismatched { name, manifest } => {
             let message =
                 format!("`{name}` on this cluster applies another folder, or to another cluster, than Git says");
             let ObjectId { kind, name, namespace, .. } = Object::new((*manifest).clone()).id;
             let describe = namespace.and_then(|namespace| kubectl_command("describe", &kind, &name, Some(&namespace)));
             Check::failed(CheckName::Applied, message).optional_hint(describe)
         }
-        Applier::Unread(name, error) => Check::unread(CheckName::Applied, &format!("`{name}`"), error),
-        Applier::Nobody => {
+        ControllerState::Unread(name, error) => Check::unread(CheckName::Applied, &format!("`{name}`"), error),
+        ControllerState::Unknown => {
             let message = "no Flux or Argo CD object is known that applies this root";
             let list_controllers = SuggestedCommand::kubectl("get").operand("kustomizations,applications").switch("-A");
             Check::cannot_tell(CheckName::Applied, message).hint(list_controllers)

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::object_status::{self, condition, text_at, time_at};
-use super::revision::{Carries, abbreviate, commit_id};
+use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
 use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Hint, SuggestedCommand};
@@ -17,8 +17,7 @@ const SKIP_RECONCILE: &str = "/metadata/annotations/argocd.argoproj.io~1skip-rec
 
 /// A live Argo CD Application.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ArgoApplication
-pub struct Argo<'a> {
+pub struct ArgoApplication<'a> {
     pub object: &'a Value,
     /// The folder of the Kustomize root. It selects the source of a multi-source Application.
     pub root: &'a str,
@@ -26,7 +25,7 @@ pub struct Argo<'a> {
     pub cluster: &'a str,
 }
 
-impl<'a> Argo<'a> {
+impl<'a> ArgoApplication<'a> {
     /// Returns the commits that the status refers to.
     pub fn commits(&self) -> Vec<String> {
         let revisions = [self.compared_revision(), self.synced_revision(), self.deployed_revision()];
@@ -80,16 +79,16 @@ impl<'a> Argo<'a> {
         deployed_at.max(time_at(self.object, "/status/operationState/finishedAt"))
     }
 
-    pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> Carries) -> Check {
+    pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
         let revision_has_change = |revision: Option<&str>| revision.and_then(commit_id).map(commit_has_change);
         let operation = self.object.pointer("/status/operationState").unwrap_or(&Value::Null);
         let phase = text_at(operation, "/phase");
         let is_syncing = self.object.get("operation").is_some() || matches!(phase, "Running" | "Terminating");
-        let sync_has_change = revision_has_change(self.synced_revision()) == Some(Carries::Yes);
+        let sync_has_change = revision_has_change(self.synced_revision()) == Some(ContainsChange::Yes);
         if sync_has_change && phase == "Succeeded" && self.sync_includes_cluster(operation) {
             return self.passed("synced", self.synced_revision(), time_at(operation, "/finishedAt"));
         }
-        if revision_has_change(self.deployed_revision()) == Some(Carries::Yes) {
+        if revision_has_change(self.deployed_revision()) == Some(ContainsChange::Yes) {
             let check = self.passed(
                 "deployed",
                 self.deployed_revision(),
@@ -100,10 +99,10 @@ impl<'a> Argo<'a> {
             } else {
                 String::new()
             };
-            return Check { fact: check.fact + &later_failure, ..check };
+            return Check { message: check.message + &later_failure, ..check };
         }
         let is_synced = text_at(self.object, "/status/sync/status") == "Synced";
-        if is_synced && revision_has_change(self.compared_revision()) == Some(Carries::Yes) && !is_syncing {
+        if is_synced && revision_has_change(self.compared_revision()) == Some(ContainsChange::Yes) && !is_syncing {
             let message = format!(
                 "{} is Synced at {} without a sync of it",
                 self.name(),
@@ -166,7 +165,7 @@ impl<'a> Argo<'a> {
     fn explain_not_applied(
         &self,
         is_syncing: bool,
-        revision_has_change: &dyn Fn(Option<&str>) -> Option<Carries>,
+        revision_has_change: &dyn Fn(Option<&str>) -> Option<ContainsChange>,
     ) -> Check {
         let name = self.name();
         let waiting = |message: String| Check::waiting(CheckName::Applied, message).hint(Hint::switch("--reconcile"));
@@ -186,9 +185,11 @@ impl<'a> Argo<'a> {
             return Check::failed(CheckName::Applied, message).hint("remove the annotation `skip-reconcile`");
         }
         match revision_has_change(self.compared_revision()) {
-            Some(Carries::Yes) => self.explain_out_of_sync(&error),
-            Some(Carries::No) => waiting(format!("{name} is at {compared}, which does not have the change{error}")),
-            Some(Carries::Unknown) => {
+            Some(ContainsChange::Yes) => self.explain_out_of_sync(&error),
+            Some(ContainsChange::No) => {
+                waiting(format!("{name} is at {compared}, which does not have the change{error}"))
+            }
+            Some(ContainsChange::Unknown) => {
                 let message = format!("{name} is at {compared}, which is not in this clone{error}");
                 Check::cannot_tell(CheckName::Applied, message).hint(SuggestedCommand::git("fetch"))
             }

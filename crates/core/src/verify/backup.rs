@@ -7,99 +7,85 @@ use jiff::Timestamp;
 
 use super::object_status;
 use super::verdict::{Check, CheckName};
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The state of the backup that `verify` follows.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: FollowedBackup
-pub enum Followed {
-    // RENAME: Found
-    There(Box<BackupObject>, Pods),
+pub enum FollowedBackup {
+    Found(Box<BackupObject>, BackupPods),
     /// The backup exists but cannot prove this change. Holds its namespace and the explanation.
-    // RENAME: Unrelated
-    Stray(String, String),
+    Unrelated(String, String),
     /// A test of an earlier version of the change is still running and has to finish first.
-    Earlier(Box<BackupObject>, Pods),
+    Earlier(Box<BackupObject>, BackupPods),
     /// No Backup has this namespace and name.
     Absent(String, String),
     /// A read failed. The string names what was being read.
-    Unread(String, Trouble),
+    Unread(String, RequestError),
     /// These storages have no backup since this time, and no test backup was requested.
-    // RENAME: NotRequested
-    NotAsked(Vec<String>, Option<Timestamp>),
+    NotRequested(Vec<String>, Option<Timestamp>),
     /// Another cluster's backup took this name first. The next poll tries the next number.
-    // RENAME: NameTaken
-    Taken(String),
-    // RENAME: CreationFailed
-    NotMade(Trouble),
+    NameTaken(String),
+    CreationFailed(RequestError),
     /// The request to create this backup got no response, so it may or may not exist.
-    // RENAME: CreationUnconfirmed
-    Unheard(String, Trouble),
+    CreationUnconfirmed(String, RequestError),
 }
 
 /// The state of the pods of a backup's Job.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: BackupPods
-pub struct Pods {
+pub struct BackupPods {
     /// The pods with a problem, newest first.
-    // RENAME: failing
-    pub ill: Vec<FailingPod>,
+    pub failing: Vec<FailingPod>,
     pub failed: u32,
     pub running: u32,
     /// The Job's maximum number of retries.
-    // RENAME: backoff_limit
-    pub tries: Option<u32>,
-    // RENAME: read_error
-    pub trouble: Option<Trouble>,
+    pub backoff_limit: Option<u32>,
+    pub read_error: Option<RequestError>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FailingPod {
     pub pod: String,
     /// The problem, according to the pod's log or status.
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     /// Whether a retry is certain to fail too.
-    // RENAME: is_permanent
-    pub is_sure: bool,
+    pub is_permanent: bool,
     pub hint: Option<Hint>,
 }
 
-// RENAME: check_backup
-pub fn backup(followed: &Followed, now: Timestamp) -> Check {
+pub fn check_backup(followed: &FollowedBackup, now: Timestamp) -> Check {
     match followed {
-        Followed::There(backup, pods) => check_existing(backup, pods, now),
-        Followed::Stray(namespace, message) => {
+        FollowedBackup::Found(backup, pods) => check_existing(backup, pods, now),
+        FollowedBackup::Unrelated(namespace, message) => {
             with_list_hint(namespace, Check::failed(CheckName::Backup, message.as_str()))
         }
-        Followed::Absent(namespace, name) => {
+        FollowedBackup::Absent(namespace, name) => {
             with_list_hint(namespace, Check::failed(CheckName::Backup, format!("there is no Backup `{name}`")))
         }
-        Followed::Unread(subject, error) => Check::unread(CheckName::Backup, subject, error),
-        Followed::Earlier(backup, pods) => {
+        FollowedBackup::Unread(subject, error) => Check::unread(CheckName::Backup, subject, error),
+        FollowedBackup::Earlier(backup, pods) => {
             let message = format!(
                 "`{}` {}; it belongs to an earlier state of the change, so a new backup has to follow it",
                 backup.meta.name,
-                progress(backup, pods)
+                describe_progress(backup, pods)
             );
             Check::waiting(CheckName::Backup, message)
         }
-        Followed::NotAsked(storages, since) => no_backup_yet(storages, *since, now),
-        Followed::Taken(name) => {
+        FollowedBackup::NotRequested(storages, since) => no_backup_yet(storages, *since, now),
+        FollowedBackup::NameTaken(name) => {
             Check::waiting(CheckName::Backup, format!("`{name}` was created for another cluster in the meantime"))
         }
-        Followed::NotMade(error) => {
+        FollowedBackup::CreationFailed(error) => {
             let check =
-                Check::cannot_tell(CheckName::Backup, format!("the test backup was not created: {}", error.fact));
+                Check::cannot_tell(CheckName::Backup, format!("the test backup was not created: {}", error.message));
             check.optional_hint(error.hint.as_ref())
         }
-        Followed::Unheard(name, error) => {
+        FollowedBackup::CreationUnconfirmed(name, error) => {
             let message = format!(
                 "`{name}` may have been created: {}; another run finds it and does not create a second one",
-                error.fact
+                error.message
             );
             Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
         }
@@ -126,7 +112,7 @@ fn no_backup_yet(storages: &[String], since: Option<Timestamp>, now: Timestamp) 
     Check::cannot_tell(CheckName::Backup, message).hint(Hint::switch("--test-backup"))
 }
 
-fn check_existing(backup: &BackupObject, pods: &Pods, now: Timestamp) -> Check {
+fn check_existing(backup: &BackupObject, pods: &BackupPods, now: Timestamp) -> Check {
     let name = &backup.meta.name;
     if let Some(since) = backup.meta.deleted.filter(|_| backup.state != BackupState::Failed) {
         let earlier_state = if backup.state == BackupState::Succeeded { "Succeeded, and " } else { "" };
@@ -144,48 +130,47 @@ fn check_existing(backup: &BackupObject, pods: &Pods, now: Timestamp) -> Check {
     }
     let age =
         backup.meta.created.map(|created| format!(", since {}", format_elapsed(created, now))).unwrap_or_default();
-    let progress = progress(backup, pods);
-    match pods.ill.first() {
+    let progress = describe_progress(backup, pods);
+    match pods.failing.first() {
         Some(failing) => {
-            let message = format!("`{name}` {progress}; pod {}: {}", failing.pod, failing.fact);
-            let check = if failing.is_sure { Check::failed } else { Check::waiting };
+            let message = format!("`{name}` {progress}; pod {}: {}", failing.pod, failing.message);
+            let check = if failing.is_permanent { Check::failed } else { Check::waiting };
             check(CheckName::Backup, message).optional_hint(failing.hint.as_ref())
         }
         None => with_pod_read_error(pods, Check::waiting(CheckName::Backup, format!("`{name}` {progress}{age}"))),
     }
 }
 
-fn with_pod_read_error(pods: &Pods, check: Check) -> Check {
-    let Some(error) = &pods.trouble else { return check };
-    let message = format!("{}; its pods were not read: {}", check.fact, error.fact);
-    Check { fact: message, ..check }.optional_hint(error.hint.as_ref())
+fn with_pod_read_error(pods: &BackupPods, check: Check) -> Check {
+    let Some(error) = &pods.read_error else { return check };
+    let message = format!("{}; its pods were not read: {}", check.message, error.message);
+    Check { message, ..check }.optional_hint(error.hint.as_ref())
 }
 
-fn explain_failure(backup: &BackupObject, pods: &Pods) -> Check {
+fn explain_failure(backup: &BackupObject, pods: &BackupPods) -> Check {
     let name = &backup.meta.name;
-    let details = match (backup.error.as_str(), pods.ill.first()) {
-        ("", Some(failing)) => format!("; pod {}: {}", failing.pod, failing.fact),
-        ("", None) if pods.trouble.is_some() => String::new(),
+    let details = match (backup.error.as_str(), pods.failing.first()) {
+        ("", Some(failing)) => format!("; pod {}: {}", failing.pod, failing.message),
+        ("", None) if pods.read_error.is_some() => String::new(),
         ("", None) => "; its pods are gone or say nothing".to_owned(),
         (error, Some(failing)) => {
-            format!(": {}; pod {}: {}", object_status::quote_message(error), failing.pod, failing.fact)
+            format!(": {}; pod {}: {}", object_status::quote_message(error), failing.pod, failing.message)
         }
         (error, None) => format!(": {}", object_status::quote_message(error)),
     };
     let check = Check::failed(CheckName::Backup, format!("`{name}` Failed{details}"));
-    let hint = pods.ill.first().and_then(|failing| failing.hint.clone());
+    let hint = pods.failing.first().and_then(|failing| failing.hint.clone());
     with_pod_read_error(pods, check.hint(hint.unwrap_or_else(|| Hint::switch("--test-backup"))))
 }
 
 /// Returns a phrase that follows the backup's name, such as `is Running, its pod runs`.
-// RENAME: describe_progress
-pub fn progress(backup: &BackupObject, pods: &Pods) -> String {
+pub fn describe_progress(backup: &BackupObject, pods: &BackupPods) -> String {
     let state = match backup.state {
         BackupState::New => "is not started yet".to_owned(),
         BackupState::Suspended => "is Suspended: it waits for the cluster".to_owned(),
         state => format!("is {state}"),
     };
-    let tries = pods.tries.map(|tries| format!(" of {}", tries + 1)).unwrap_or_default();
+    let tries = pods.backoff_limit.map(|tries| format!(" of {}", tries + 1)).unwrap_or_default();
     let pods = match (pods.failed, pods.running) {
         (0, 0) => String::new(),
         (0, _) => ", its pod runs".to_owned(),
@@ -217,45 +202,48 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use crate::model::live::Reason;
+    use crate::model::live::ErrorReason;
     use crate::verify::Outcome;
 
     fn object(status: &Value) -> Box<BackupObject> {
-        Box::new(BackupObject::read(&json!({
+        Box::new(BackupObject::from_value(&json!({
             "metadata": {"namespace": "pxc", "name": "b1", "creationTimestamp": "2026-11-22T10:00:00Z"},
             "spec": {"pxcCluster": "c1", "storageName": "minio-b"}, "status": status,
         })))
     }
 
     /// Runs the check five minutes after the backup was created.
-    fn run_check(followed: &Followed) -> (Outcome, String, Option<String>) {
-        let check = backup(followed, "2026-11-22T10:05:00Z".parse().unwrap());
-        (check.outcome, check.fact, check.hint.map(|hint| hint.to_string()))
+    fn run_check(followed: &FollowedBackup) -> (Outcome, String, Option<String>) {
+        let check = check_backup(followed, "2026-11-22T10:05:00Z".parse().unwrap());
+        (check.outcome, check.message, check.hint.map(|hint| hint.to_string()))
     }
 
-    fn failing(is_permanent: bool) -> Pods {
+    fn failing(is_permanent: bool) -> BackupPods {
         let hint = Some("leeward plan --storage minio-b".into());
         let failing = FailingPod {
             pod: "xb-b1-x".to_owned(),
-            fact: "AccessDenied: the key may not".to_owned(),
-            is_sure: is_permanent,
+            message: "AccessDenied: the key may not".to_owned(),
+            is_permanent,
             hint,
         };
-        Pods { ill: vec![failing], failed: 2, running: 1, tries: Some(10), trouble: None }
+        BackupPods { failing: vec![failing], failed: 2, running: 1, backoff_limit: Some(10), read_error: None }
     }
 
     #[test]
     fn reports_success_and_the_cause_of_a_failure() {
         let status =
             json!({"state": "Succeeded", "completed": "2026-11-22T10:04:12Z", "destination": "s3://b/c1-x-full"});
-        let succeeded = run_check(&Followed::There(object(&status), Pods::default()));
+        let succeeded = run_check(&FollowedBackup::Found(object(&status), BackupPods::default()));
         let message = "`b1` Succeeded in 4 min 12 s, s3://b/c1-x-full".to_owned();
         assert_eq!(succeeded, (Outcome::Passed, message, None));
         let error = json!({"state": "Failed", "error": "running deadline seconds exceeded"});
         let message = "`b1` Failed: running deadline seconds exceeded".to_owned();
         let hint = Some("--test-backup".to_owned());
-        assert_eq!(run_check(&Followed::There(object(&error), Pods::default())), (Outcome::Failed, message, hint));
-        let without_error = Followed::There(object(&json!({"state": "Failed"})), failing(true));
+        assert_eq!(
+            run_check(&FollowedBackup::Found(object(&error), BackupPods::default())),
+            (Outcome::Failed, message, hint)
+        );
+        let without_error = FollowedBackup::Found(object(&json!({"state": "Failed"})), failing(true));
         let message = "`b1` Failed; pod xb-b1-x: AccessDenied: the key may not".to_owned();
         let hint = Some("leeward plan --storage minio-b".into());
         assert_eq!(run_check(&without_error), (Outcome::Failed, message, hint));
@@ -268,14 +256,17 @@ mod tests {
             deleting.meta.deleted = "2026-11-22T10:04:00Z".parse().ok();
             let message = format!("`b1` {earlier_state}is being deleted since 2026-11-22T10:04:00Z");
             let hint = Some("--test-backup".to_owned());
-            assert_eq!(run_check(&Followed::There(deleting, Pods::default())), (Outcome::Failed, message, hint));
+            assert_eq!(
+                run_check(&FollowedBackup::Found(deleting, BackupPods::default())),
+                (Outcome::Failed, message, hint)
+            );
         }
     }
 
     #[test]
     fn waits_for_a_test_of_an_earlier_version_of_the_change() {
         let message = "`b1` is Running; it belongs to an earlier state of the change, so a new backup has to follow it";
-        let earlier = Followed::Earlier(object(&json!({"state": "Running"})), Pods::default());
+        let earlier = FollowedBackup::Earlier(object(&json!({"state": "Running"})), BackupPods::default());
         assert_eq!(run_check(&earlier), (Outcome::Waiting, message.to_owned(), None));
     }
 
@@ -285,38 +276,41 @@ mod tests {
         let message =
             "`b1` is Running, 2 tries of 11 failed, the next runs; pod xb-b1-x: AccessDenied: the key may not";
         for (is_permanent, outcome) in [(true, Outcome::Failed), (false, Outcome::Waiting)] {
-            let (actual, actual_message, _) = run_check(&Followed::There(running.clone(), failing(is_permanent)));
+            let (actual, actual_message, _) = run_check(&FollowedBackup::Found(running.clone(), failing(is_permanent)));
             assert_eq!((actual, actual_message.as_str()), (outcome, message));
         }
-        let (outcome, message, _) = run_check(&Followed::There(object(&json!({})), Pods::default()));
+        let (outcome, message, _) = run_check(&FollowedBackup::Found(object(&json!({})), BackupPods::default()));
         assert_eq!((outcome, message.as_str()), (Outcome::Waiting, "`b1` is not started yet, since 5 min 0 s"));
     }
 
     #[test]
     fn names_the_permission_needed_to_read_pods() {
-        let error = Trouble::new(Reason::Forbidden, "user `ci` may not `list` `pods`").hint("grant verb `list`");
-        let unread = || Pods { trouble: Some(error.clone()), ..Pods::default() };
-        let running = run_check(&Followed::There(object(&json!({"state": "Running"})), unread()));
+        let error =
+            RequestError::new(ErrorReason::Forbidden, "user `ci` may not `list` `pods`").hint("grant verb `list`");
+        let unread = || BackupPods { read_error: Some(error.clone()), ..BackupPods::default() };
+        let running = run_check(&FollowedBackup::Found(object(&json!({"state": "Running"})), unread()));
         let message =
             "`b1` is Running, since 5 min 0 s; its pods were not read: user `ci` may not `list` `pods`".to_owned();
         assert_eq!(running, (Outcome::Waiting, message, Some("grant verb `list`".to_owned())));
-        let failed = run_check(&Followed::There(object(&json!({"state": "Failed"})), unread()));
+        let failed = run_check(&FollowedBackup::Found(object(&json!({"state": "Failed"})), unread()));
         let message = "`b1` Failed; its pods were not read: user `ci` may not `list` `pods`".to_owned();
         assert_eq!(failed, (Outcome::Failed, message, Some("grant verb `list`".to_owned())));
     }
 
     #[test]
     fn is_inconclusive_without_a_backup() {
-        let check_since =
-            |since: &str| run_check(&Followed::NotAsked(vec!["minio-b-daily".to_owned()], since.parse().ok()));
+        let check_since = |since: &str| {
+            run_check(&FollowedBackup::NotRequested(vec!["minio-b-daily".to_owned()], since.parse().ok()))
+        };
         let (outcome, message, hint) = check_since("2026-11-22T09:00:00Z");
         let expected = "no backup was made on `minio-b-daily` since the change at 2026-11-22T09:00:00Z";
         assert_eq!((outcome, message.as_str()), (Outcome::CannotTell, expected));
         assert_eq!(hint.as_deref(), Some("--test-backup"));
         let skew_note = "no backup was made on `minio-b-daily` since the change at 2026-11-22T10:15:00Z, which is in the future for this machine's clock: until then, only a backup of `--test-backup` counts";
         assert_eq!(check_since("2026-11-22T10:15:00Z").1, skew_note);
-        let error = Trouble::new(Reason::Forbidden, "user `ci` may not `create` it").hint("grant verb `create`");
-        let (outcome, message, hint) = run_check(&Followed::NotMade(error));
+        let error =
+            RequestError::new(ErrorReason::Forbidden, "user `ci` may not `create` it").hint("grant verb `create`");
+        let (outcome, message, hint) = run_check(&FollowedBackup::CreationFailed(error));
         assert_eq!(
             (outcome, message.as_str()),
             (Outcome::CannotTell, "the test backup was not created: user `ci` may not `create` it")

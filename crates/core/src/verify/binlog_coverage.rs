@@ -5,9 +5,9 @@
 
 use jiff::Timestamp;
 
-use super::{Check, CheckName, Proof};
+use super::{Check, CheckName, ProofCriteria};
 use crate::model::backup::Storage;
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::observed::{BackupObject, BackupState};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
@@ -21,14 +21,14 @@ pub fn binlog_key_prefix(storage: &Storage) -> String {
 pub fn check_binlog_coverage(
     passed: Check,
     storage: &Storage,
-    binlog_keys: Result<Vec<String>, Trouble>,
+    binlog_keys: Result<Vec<String>, RequestError>,
     backups: &[BackupObject],
-    criteria: &Proof<'_>,
+    criteria: &ProofCriteria<'_>,
     now: Timestamp,
 ) -> Check {
     let keys = match binlog_keys {
         Ok(keys) => keys,
-        Err(error) => return Check { hint: error.hint, ..with_unchecked_note(passed, &error.fact) },
+        Err(error) => return Check { hint: error.hint, ..with_unchecked_note(passed, &error.message) },
     };
 
     let prefix = binlog_key_prefix(storage);
@@ -39,7 +39,7 @@ pub fn check_binlog_coverage(
     let covers_a_backup = backups.iter().any(|backup| {
         backup.state == BackupState::Succeeded
             && backup.meta.deleted.is_none()
-            && criteria.is_there(backup)
+            && criteria.is_on_target(backup)
             && backup.meta.created.is_some_and(|created| created.as_second() >= first_event)
     });
     if covers_a_backup {
@@ -59,6 +59,6 @@ fn parse_start_time(key: &str, prefix: &str) -> Option<i64> {
 }
 
 fn with_unchecked_note(check: Check, reason: &str) -> Check {
-    let message = format!("{}; not checked: whether its binlogs reach back to a backup: {reason}", check.fact);
-    Check { fact: message, ..check }
+    let message = format!("{}; not checked: whether its binlogs reach back to a backup: {reason}", check.message);
+    Check { message, ..check }
 }

@@ -10,140 +10,139 @@ use serde_json::Value;
 use super::object_status::text_at;
 use super::verdict::{Check, CheckName};
 use crate::model::backup::Storage;
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 
 const SECRET_NAME_POINTER: &str = "/valueFrom/secretKeyRef/name";
 /// Log lines that show that the storage responded: at startup since operator 1.17, at startup before that, and at each
 /// upload. Until then, a running collector can hang for minutes, because it makes ten attempts without a timeout.
 const CONNECTED_LOG_LINES: [&str; 3] = ["initializing collector", "run binlog collector", "eading binlogs from pxc"];
 /// How long the collector has to run to count as stable. This matches the kubelet's first restart delay.
-// RENAME: MIN_COLLECTOR_UPTIME
-pub const STAYS: SignedDuration = SignedDuration::from_secs(10);
+pub const MIN_COLLECTOR_UPTIME: SignedDuration = SignedDuration::from_secs(10);
 
 /// The state of the collector that Git declares.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ExpectedCollector
-pub enum Wanted<'a> {
-    // RENAME: Disabled
-    Gone,
-    // RENAME: UploadsTo
-    Runs(&'a Storage),
+pub enum ExpectedCollector<'a> {
+    Disabled,
+    UploadsTo(&'a Storage),
 }
 
 /// The live state of the collector's Deployment.
 #[derive(Debug, Clone)]
-// RENAME: CollectorDeployment
-pub enum Collector<'a> {
+pub enum CollectorDeployment<'a> {
     Absent,
-    Unread(&'a Trouble),
-    // RENAME: Found
-    There(&'a Value, Newest),
+    Unread(&'a RequestError),
+    Found(&'a Value, CollectorPod),
 }
 
 /// The state of the collector's newest pod.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: CollectorPod
-pub enum Newest {
+pub enum CollectorPod {
     None,
-    Unread(Trouble),
+    Unread(RequestError),
     /// The pod is not running. Holds the cause, if one is known.
-    Down(Option<Ill>),
+    Down(Option<CollectorFailure>),
     Up {
-        // RENAME: uptime
-        age: SignedDuration,
+        uptime: SignedDuration,
         /// The error that ended the container's previous run.
-        // RENAME: previous_failure
-        before: Option<Ill>,
+        previous_failure: Option<CollectorFailure>,
         /// Whether the log shows a response from the storage, or the error from reading the log.
-        // RENAME: reached_storage
-        answered: Result<bool, Trouble>,
+        reached_storage: Result<bool, RequestError>,
     },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: CollectorFailure
-pub struct Ill {
-    // RENAME: message
-    pub fact: String,
+pub struct CollectorFailure {
+    pub message: String,
     /// Whether a restart is certain to fail too.
-    // RENAME: is_permanent
-    pub is_sure: bool,
+    pub is_permanent: bool,
 }
 
 /// Returns whether the log of a collector shows that its storage responded.
-// RENAME: has_reached_storage
-pub fn has_answer(log: &[u8]) -> bool {
+pub fn has_reached_storage(log: &[u8]) -> bool {
     let log = String::from_utf8_lossy(log);
     CONNECTED_LOG_LINES.iter().any(|line| log.contains(line))
 }
 
 /// Runs the check. `name` is the name of the Deployment.
-// RENAME: check_collector
-pub fn collector(name: &str, expected: Wanted<'_>, collector: &Collector<'_>) -> Check {
+pub fn check_collector(name: &str, expected: ExpectedCollector<'_>, collector: &CollectorDeployment<'_>) -> Check {
     let passed = |message: String| Check::passed(CheckName::Collector, message);
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match (collector, expected) {
-        (Collector::Unread(error), _) => Check::unread(CheckName::Collector, &format!("Deployment `{name}`"), error),
-        (Collector::Absent, Wanted::Gone) => passed(format!("`{name}` is gone: point-in-time recovery is off")),
-        (Collector::Absent, Wanted::Runs(_)) => {
+        (CollectorDeployment::Unread(error), _) => {
+            Check::unread(CheckName::Collector, &format!("Deployment `{name}`"), error)
+        }
+        (CollectorDeployment::Absent, ExpectedCollector::Disabled) => {
+            passed(format!("`{name}` is gone: point-in-time recovery is off"))
+        }
+        (CollectorDeployment::Absent, ExpectedCollector::UploadsTo(_)) => {
             waiting(format!("`{name}` does not exist yet: the operator creates it once the cluster is ready"))
         }
-        (Collector::There(..), Wanted::Gone) => waiting(format!("`{name}` still runs, although Git turns it off")),
-        (Collector::There(deployment, pod), Wanted::Runs(storage)) => match outdated_setting(deployment, storage) {
-            Some(message) => waiting(format!("`{name}` {message}")),
-            None => match rollout_problem(deployment) {
-                Some(message) => check_unavailable(name, message, pod),
-                None => check_available(name, storage, pod),
-            },
-        },
+        (CollectorDeployment::Found(..), ExpectedCollector::Disabled) => {
+            waiting(format!("`{name}` still runs, although Git turns it off"))
+        }
+        (CollectorDeployment::Found(deployment, pod), ExpectedCollector::UploadsTo(storage)) => {
+            match outdated_setting(deployment, storage) {
+                Some(message) => waiting(format!("`{name}` {message}")),
+                None => match rollout_problem(deployment) {
+                    Some(message) => check_unavailable(name, message, pod),
+                    None => check_available(name, storage, pod),
+                },
+            }
+        }
     }
 }
 
 /// Explains why a correctly configured Deployment is not available.
-fn check_unavailable(name: &str, message: &str, pod: &Newest) -> Check {
+fn check_unavailable(name: &str, message: &str, pod: &CollectorPod) -> Check {
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match pod {
-        Newest::Down(Some(failure)) if failure.is_sure => {
-            Check::failed(CheckName::Collector, format!("`{name}`: {}", failure.fact))
+        CollectorPod::Down(Some(failure)) if failure.is_permanent => {
+            Check::failed(CheckName::Collector, format!("`{name}`: {}", failure.message))
         }
-        Newest::Down(Some(failure)) | Newest::Up { before: Some(failure), .. } => {
-            waiting(format!("`{name}`: {}", failure.fact))
+        CollectorPod::Down(Some(failure)) | CollectorPod::Up { previous_failure: Some(failure), .. } => {
+            waiting(format!("`{name}`: {}", failure.message))
         }
-        Newest::Unread(error) => {
-            let check = waiting(format!("`{name}` {message}; why was not read: {}", error.fact));
+        CollectorPod::Unread(error) => {
+            let check = waiting(format!("`{name}` {message}; why was not read: {}", error.message));
             check.optional_hint(error.hint.as_ref())
         }
-        Newest::None | Newest::Down(None) | Newest::Up { before: None, .. } => waiting(format!("`{name}` {message}")),
+        CollectorPod::None | CollectorPod::Down(None) | CollectorPod::Up { previous_failure: None, .. } => {
+            waiting(format!("`{name}` {message}"))
+        }
     }
 }
 
 /// Passes once the pod has run long enough and has reached its storage.
-fn check_available(name: &str, storage: &Storage, pod: &Newest) -> Check {
+fn check_available(name: &str, storage: &Storage, pod: &CollectorPod) -> Check {
     let waiting = |message: String| Check::waiting(CheckName::Collector, message);
     match pod {
-        Newest::Up { age, answered, .. } if *age >= STAYS => match answered {
-            Ok(true) => Check::passed(CheckName::Collector, format!("`{name}` runs and uploads to `{}`", storage.name)),
-            Ok(false) => waiting(format!(
-                "`{name}` has been running for {} s, but `{}` has not answered it yet",
-                age.as_secs(),
-                storage.name
-            )),
-            Err(error) => Check::unread(CheckName::Collector, &format!("`{name}` runs; its log"), error),
-        },
-        Newest::Up { age, before, .. } => {
+        CollectorPod::Up { uptime: age, reached_storage: answered, .. } if *age >= MIN_COLLECTOR_UPTIME => {
+            match answered {
+                Ok(true) => {
+                    Check::passed(CheckName::Collector, format!("`{name}` runs and uploads to `{}`", storage.name))
+                }
+                Ok(false) => waiting(format!(
+                    "`{name}` has been running for {} s, but `{}` has not answered it yet",
+                    age.as_secs(),
+                    storage.name
+                )),
+                Err(error) => Check::unread(CheckName::Collector, &format!("`{name}` runs; its log"), error),
+            }
+        }
+        CollectorPod::Up { uptime: age, previous_failure: before, .. } => {
             let age = age.as_secs().max(0);
-            let min_uptime = STAYS.as_secs();
-            let before = before.as_ref().map(|failure| format!("{}; it has been running again", failure.fact));
+            let min_uptime = MIN_COLLECTOR_UPTIME.as_secs();
+            let before = before.as_ref().map(|failure| format!("{}; it has been running again", failure.message));
             let message =
                 before.map_or_else(|| format!("`{name}` has been running"), |before| format!("`{name}`: {before}"));
             waiting(format!(
                 "{message} for {age} s; it has to run for {min_uptime} s, because it stops if its storage refuses it"
             ))
         }
-        Newest::Down(Some(failure)) => waiting(format!("`{name}`: {}", failure.fact)),
-        Newest::Down(None) => waiting(format!("`{name}` has a pod that is not running yet")),
-        Newest::None => waiting(format!("`{name}` is available, but none of its pods is listed")),
-        Newest::Unread(error) => {
+        CollectorPod::Down(Some(failure)) => waiting(format!("`{name}`: {}", failure.message)),
+        CollectorPod::Down(None) => waiting(format!("`{name}` has a pod that is not running yet")),
+        CollectorPod::None => waiting(format!("`{name}` is available, but none of its pods is listed")),
+        CollectorPod::Unread(error) => {
             let subject = format!("`{name}` is available; its pod");
             Check::unread(CheckName::Collector, &subject, error)
         }
@@ -198,7 +197,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::live::Reason;
+    use crate::model::live::ErrorReason;
     use crate::verify::Outcome;
 
     const BUCKET: &str = "b/pxc/binlogs";
@@ -217,58 +216,62 @@ mod tests {
     }
 
     /// Checks a collector that should upload to `minio-b-binlogs`.
-    fn run_check(collector: &Collector<'_>) -> (Outcome, String) {
+    fn run_check(collector: &CollectorDeployment<'_>) -> (Outcome, String) {
         let s3 = json!({"bucket": BUCKET, "endpointUrl": ENDPOINT, "credentialsSecret": "keys-b"});
         let storage = Storage { name: "minio-b-binlogs".to_owned(), value: json!({"type": "s3", "s3": s3}) };
-        let check = super::collector("c1-pitr", Wanted::Runs(&storage), collector);
-        (check.outcome, check.fact)
+        let check = check_collector("c1-pitr", ExpectedCollector::UploadsTo(&storage), collector);
+        (check.outcome, check.message)
     }
 
     /// Checks a correctly configured Deployment with `ready` available replicas.
-    fn check_with_pod(ready: u32, pod: Newest) -> (Outcome, String) {
-        run_check(&Collector::There(&deployment("keys-b", ENDPOINT, BUCKET, ready), pod))
+    fn check_with_pod(ready: u32, pod: CollectorPod) -> (Outcome, String) {
+        run_check(&CollectorDeployment::Found(&deployment("keys-b", ENDPOINT, BUCKET, ready), pod))
     }
 
-    fn up(seconds: i64, before: Option<Ill>) -> Newest {
-        Newest::Up { age: SignedDuration::from_secs(seconds), before, answered: Ok(true) }
+    fn up(seconds: i64, before: Option<CollectorFailure>) -> CollectorPod {
+        CollectorPod::Up {
+            uptime: SignedDuration::from_secs(seconds),
+            previous_failure: before,
+            reached_storage: Ok(true),
+        }
     }
 
-    fn failure(is_permanent: bool) -> Ill {
-        Ill { fact: "pod x: the key may not write".to_owned(), is_sure: is_permanent }
+    fn failure(is_permanent: bool) -> CollectorFailure {
+        CollectorFailure { message: "pod x: the key may not write".to_owned(), is_permanent }
     }
 
     #[test]
     fn a_disabled_collector_passes_once_it_is_removed() {
-        let run_check = |state: &Collector<'_>| {
-            let check = collector("c1-pitr", Wanted::Gone, state);
-            (check.outcome, check.fact)
+        let run_check = |state: &CollectorDeployment<'_>| {
+            let check = check_collector("c1-pitr", ExpectedCollector::Disabled, state);
+            (check.outcome, check.message)
         };
         let off = "`c1-pitr` is gone: point-in-time recovery is off".to_owned();
-        assert_eq!(run_check(&Collector::Absent), (Outcome::Passed, off));
+        assert_eq!(run_check(&CollectorDeployment::Absent), (Outcome::Passed, off));
         let still = "`c1-pitr` still runs, although Git turns it off".to_owned();
-        assert_eq!(run_check(&Collector::There(&json!({}), Newest::None)), (Outcome::Waiting, still));
+        assert_eq!(run_check(&CollectorDeployment::Found(&json!({}), CollectorPod::None)), (Outcome::Waiting, still));
     }
 
     #[test]
     fn waits_until_the_deployment_matches_the_storage() {
         let not_created = "`c1-pitr` does not exist yet: the operator creates it once the cluster is ready".to_owned();
-        assert_eq!(run_check(&Collector::Absent), (Outcome::Waiting, not_created));
+        assert_eq!(run_check(&CollectorDeployment::Absent), (Outcome::Waiting, not_created));
         let good = deployment("keys-b", "https://MINIO.b.example:9000/", "b/pxc/binlogs/", 1);
         let runs = (Outcome::Passed, "`c1-pitr` runs and uploads to `minio-b-binlogs`".to_owned());
-        assert_eq!(run_check(&Collector::There(&good, up(10, None))), runs);
+        assert_eq!(run_check(&CollectorDeployment::Found(&good, up(10, None))), runs);
         for ((secret, endpoint, bucket), message) in [
             (("keys-a", ENDPOINT, BUCKET), "`c1-pitr` still reads Secret `keys-a`, not `keys-b`"),
             (("keys-b", "https://minio.a.example:9000", BUCKET), "`c1-pitr` still uploads to another endpoint"),
             (("keys-b", ENDPOINT, "b/other"), "`c1-pitr` still uploads to `b/other`, not to `b/pxc/binlogs`"),
         ] {
-            for pod in [up(600, None), Newest::Down(Some(failure(true)))] {
-                let state = run_check(&Collector::There(&deployment(secret, endpoint, bucket, 1), pod));
+            for pod in [up(600, None), CollectorPod::Down(Some(failure(true)))] {
+                let state = run_check(&CollectorDeployment::Found(&deployment(secret, endpoint, bucket, 1), pod));
                 assert_eq!(state, (Outcome::Waiting, message.to_owned()));
             }
         }
         let silent = json!({"spec": {"template": {"spec": {"containers": [{"name": "pitr"}]}}}});
         assert_eq!(
-            run_check(&Collector::There(&silent, up(600, None))).0,
+            run_check(&CollectorDeployment::Found(&silent, up(600, None))).0,
             Outcome::Waiting,
             "missing variables must not pass"
         );
@@ -285,43 +288,52 @@ mod tests {
         let again = "`c1-pitr`: pod x: the key may not write; it has been running again for 3 s; it has to run for 10 s, because it stops if its storage refuses it";
         assert_eq!(check_with_pod(1, up(3, Some(failure(true)))), waits(again));
         assert_eq!(
-            check_with_pod(0, Newest::Down(Some(failure(true)))),
+            check_with_pod(0, CollectorPod::Down(Some(failure(true)))),
             (Outcome::Failed, "`c1-pitr`: pod x: the key may not write".to_owned())
         );
         assert_eq!(
-            check_with_pod(0, Newest::Down(Some(failure(false)))),
+            check_with_pod(0, CollectorPod::Down(Some(failure(false)))),
             waits("`c1-pitr`: pod x: the key may not write")
         );
         assert_eq!(
-            check_with_pod(1, Newest::Down(Some(failure(true)))).0,
+            check_with_pod(1, CollectorPod::Down(Some(failure(true)))).0,
             Outcome::Waiting,
             "the Deployment status lags"
         );
         assert_eq!(check_with_pod(0, up(3, None)), waits("`c1-pitr` has no ready pod"));
-        assert_eq!(check_with_pod(1, Newest::None), waits("`c1-pitr` is available, but none of its pods is listed"));
+        assert_eq!(
+            check_with_pod(1, CollectorPod::None),
+            waits("`c1-pitr` is available, but none of its pods is listed")
+        );
     }
 
     #[test]
     fn does_not_pass_before_the_storage_responds() {
-        let up = |answered| Newest::Up { age: SignedDuration::from_mins(5), before: None, answered };
+        let up = |answered| CollectorPod::Up {
+            uptime: SignedDuration::from_mins(5),
+            previous_failure: None,
+            reached_storage: answered,
+        };
         let silent = "`c1-pitr` has been running for 300 s, but `minio-b-binlogs` has not answered it yet".to_owned();
         assert_eq!(check_with_pod(1, up(Ok(false))), (Outcome::Waiting, silent));
-        let error = Trouble::new(Reason::Forbidden, "`ci` may not");
+        let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not");
         let unread = "`c1-pitr` runs; its log was not read: `ci` may not".to_owned();
         assert_eq!(check_with_pod(1, up(Err(error))), (Outcome::CannotTell, unread));
-        assert!(!has_answer(b"2026/11/22 10:00:00 ERROR: new collector: new storage manager: failed to check\n"));
-        assert!(!has_answer(b""));
+        assert!(!has_reached_storage(
+            b"2026/11/22 10:00:00 ERROR: new collector: new storage manager: failed to check\n"
+        ));
+        assert!(!has_reached_storage(b""));
         for line in ["initializing collector", "run binlog collector", "Reading binlogs from pxc with hostname= x"] {
-            assert!(has_answer(format!("2026/11/22 10:00:00 {line}\n").as_bytes()), "{line}");
+            assert!(has_reached_storage(format!("2026/11/22 10:00:00 {line}\n").as_bytes()), "{line}");
         }
     }
 
     #[test]
     fn does_not_pass_if_pods_cannot_be_listed() {
-        let error = Trouble::new(Reason::Forbidden, "`ci` may not").hint("grant it");
+        let error = RequestError::new(ErrorReason::Forbidden, "`ci` may not").hint("grant it");
         let unread = "`c1-pitr` is available; its pod was not read: `ci` may not".to_owned();
-        assert_eq!(check_with_pod(1, Newest::Unread(error.clone())), (Outcome::CannotTell, unread));
+        assert_eq!(check_with_pod(1, CollectorPod::Unread(error.clone())), (Outcome::CannotTell, unread));
         let waits = "`c1-pitr` has no ready pod; why was not read: `ci` may not".to_owned();
-        assert_eq!(check_with_pod(0, Newest::Unread(error)), (Outcome::Waiting, waits));
+        assert_eq!(check_with_pod(0, CollectorPod::Unread(error)), (Outcome::Waiting, waits));
     }
 }

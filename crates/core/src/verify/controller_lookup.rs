@@ -2,8 +2,8 @@
 
 use serde_json::Value;
 
-use super::{Applier, Argo, DesiredCluster, Flux};
-use crate::model::live::{Live, Reading};
+use super::{ArgoApplication, ControllerState, DesiredCluster, FluxKustomization};
+use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId};
 use crate::preview;
 
@@ -15,7 +15,7 @@ pub fn is_controller_object(id: &ObjectId) -> bool {
 }
 
 /// Returns the sources, such as a `GitRepository`, that the live Flux Kustomizations refer to.
-pub fn flux_source_ids(live: &Live) -> Vec<ObjectId> {
+pub fn flux_source_ids(live: &LiveData) -> Vec<ObjectId> {
     let kustomizations = live.objects.iter().filter(|(id, _)| id.group == FLUX_KUSTOMIZE_GROUP);
     kustomizations.filter_map(|(_, reading)| flux_source_id(reading.found()?)).collect()
 }
@@ -35,46 +35,54 @@ fn non_empty(value: &Value) -> Option<&str> {
 
 /// Returns the controller object that Git declares for the cluster, or else the one that the live cluster refers to.
 /// The result can borrow the object's display name from `name_buffer`.
-pub fn find_controller<'a>(live: &'a Live, desired: &'a DesiredCluster, name_buffer: &'a mut String) -> Applier<'a> {
+pub fn find_controller<'a>(
+    live: &'a LiveData,
+    desired: &'a DesiredCluster,
+    name_buffer: &'a mut String,
+) -> ControllerState<'a> {
     if let Some(declared) = find_declared_controller(live, desired) {
         return declared;
     }
 
     let Some((id, reading)) = live.objects.iter().find(|(id, _)| is_controller_object(id)) else {
-        return Applier::Nobody;
+        return ControllerState::Unknown;
     };
 
     *name_buffer = id.to_string();
     match reading {
-        Reading::Found(object) => classify_controller(object, live, desired),
-        Reading::Unread(error) => Applier::Unread(name_buffer, error),
-        Reading::Absent(_) => Applier::Absent(name_buffer),
+        ReadResult::Found(object) => classify_controller(object, live, desired),
+        ReadResult::Unread(error) => ControllerState::Unread(name_buffer, error),
+        ReadResult::Absent(_) => ControllerState::Absent(name_buffer),
     }
 }
 
 /// Git can declare several owners of a root, one per site. The first that is active on this API server wins.
-fn find_declared_controller<'a>(live: &'a Live, desired: &'a DesiredCluster) -> Option<Applier<'a>> {
+fn find_declared_controller<'a>(live: &'a LiveData, desired: &'a DesiredCluster) -> Option<ControllerState<'a>> {
     let mut fallback = None;
 
     for owner in desired.root.owners() {
         match live.objects.get(&Object::new(owner.manifest.clone()).id) {
-            Some(Reading::Found(object)) if preview::is_elsewhere(&owner.manifest, object) => {
-                fallback = Some(Applier::Elsewhere { name: &owner.object, manifest: &owner.manifest });
+            Some(ReadResult::Found(object)) if preview::is_different_owner(&owner.manifest, object) => {
+                fallback = Some(ControllerState::Mismatched { name: &owner.object, manifest: &owner.manifest });
             }
-            Some(Reading::Found(object)) => return Some(classify_controller(object, live, desired)),
-            Some(Reading::Unread(error)) => return Some(Applier::Unread(&owner.object, error)),
-            Some(Reading::Absent(_)) | None => fallback = fallback.or(Some(Applier::Absent(&owner.object))),
+            Some(ReadResult::Found(object)) => return Some(classify_controller(object, live, desired)),
+            Some(ReadResult::Unread(error)) => return Some(ControllerState::Unread(&owner.object, error)),
+            Some(ReadResult::Absent(_)) | None => fallback = fallback.or(Some(ControllerState::Absent(&owner.object))),
         }
     }
 
     fallback
 }
 
-fn classify_controller<'a>(object: &'a Value, live: &'a Live, desired: &'a DesiredCluster) -> Applier<'a> {
+fn classify_controller<'a>(object: &'a Value, live: &'a LiveData, desired: &'a DesiredCluster) -> ControllerState<'a> {
     if object["kind"] == "Application" {
-        return Applier::Argo(Argo { object, root: desired.root.path.as_str(), cluster: desired.name() });
+        return ControllerState::Argo(ArgoApplication {
+            object,
+            root: desired.root.path.as_str(),
+            cluster: desired.name(),
+        });
     }
 
-    let source = flux_source_id(object).and_then(|id| live.objects.get(&id)).and_then(Reading::found);
-    Applier::Flux(Flux { object, source })
+    let source = flux_source_id(object).and_then(|id| live.objects.get(&id)).and_then(ReadResult::found);
+    ControllerState::Flux(FluxKustomization { object, source })
 }

@@ -8,13 +8,13 @@ use std::collections::BTreeMap;
 use anyhow::Context as _;
 use serde_json::Value;
 
-use super::{Intended, Missing};
+use super::{DriftedField, SpecComparison};
 use crate::discovery::{Owner, Root};
 use crate::model::cluster::Cluster;
-use crate::model::live::{Live, Reading};
+use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::{Object, ObjectId, PXC_GROUP, PXC_KIND};
-use crate::model::version::Rules;
-use crate::preview::{self, Deployed, Merged, ObjectPreview, Options, SecretReading};
+use crate::model::version::VersionRules;
+use crate::preview::{self, MergeTarget, ObjectPreview, PreviewOptions, RootChange, SecretReading};
 
 const BACKUP_POINTER: &str = "/spec/backup";
 
@@ -23,11 +23,11 @@ const BACKUP_POINTER: &str = "/spec/backup";
 pub struct DesiredCluster {
     pub root: Root,
     /// The input of the preview: only the cluster's object, the same before and after.
-    pub deployed: Deployed,
+    pub deployed: RootChange,
     pub cluster: Cluster,
     pub namespace: String,
     /// The behaviour of the cluster's operator version.
-    pub rules: Rules,
+    pub rules: VersionRules,
 }
 
 impl DesiredCluster {
@@ -41,18 +41,23 @@ impl DesiredCluster {
     }
 
     /// Finds the backup settings that the live object lacks. `schemas` has the API server's schemas by API version.
-    pub fn compare_with_live(&self, live: &Live, schemas: &BTreeMap<String, Value>) -> anyhow::Result<Intended> {
+    pub fn compare_with_live(
+        &self,
+        live: &LiveData,
+        schemas: &BTreeMap<String, Value>,
+    ) -> anyhow::Result<SpecComparison> {
         let id = ObjectId { namespace: Some(self.namespace.clone()), ..self.deployed.after[0].id.clone() };
         match live.objects.get(&id) {
-            Some(Reading::Found(_)) => {}
-            Some(Reading::Unread(error)) => return Ok(Intended::Unread(error.clone())),
-            Some(Reading::Absent(_)) | None => return Ok(Intended::Absent(id.to_string())),
+            Some(ReadResult::Found(_)) => {}
+            Some(ReadResult::Unread(error)) => return Ok(SpecComparison::Unread(error.clone())),
+            Some(ReadResult::Absent(_)) | None => return Ok(SpecComparison::Absent(id.to_string())),
         }
 
-        let live = Live { documents: schemas.clone(), ..live.clone() };
-        let controller = preview::controller(&self.owner_manifests(&live), &live, &self.deployed, None);
+        let live = LiveData { documents: schemas.clone(), ..live.clone() };
+        let controller = preview::find_controller(&self.owner_manifests(&live), &live, &self.deployed, None);
         let operator = self.cluster.cr_version.clone();
-        let options = Options { secrets: SecretReading::NotRead, operator, merged: Merged::default() };
+        let options =
+            PreviewOptions { secrets: SecretReading::NotRead, operator, merge_target: MergeTarget::default() };
         let objects = preview::preview(&self.deployed, &controller, &live, &options).objects;
 
         let object = objects.iter().find(|object| object.id == id);
@@ -60,10 +65,10 @@ impl DesiredCluster {
     }
 
     /// Returns the Flux or Argo CD objects that deploy the root. Prefers those that are active on this API server.
-    fn owner_manifests(&self, live: &Live) -> Vec<Value> {
+    fn owner_manifests(&self, live: &LiveData) -> Vec<Value> {
         let is_active = |owner: &&Owner| {
-            let object = live.objects.get(&Object::new(owner.manifest.clone()).id).and_then(Reading::found);
-            object.is_some_and(|object| !preview::is_elsewhere(&owner.manifest, object))
+            let object = live.objects.get(&Object::new(owner.manifest.clone()).id).and_then(ReadResult::found);
+            object.is_some_and(|object| !preview::is_different_owner(&owner.manifest, object))
         };
 
         let mut owners: Vec<&Owner> = self.root.owners().collect();
@@ -74,7 +79,7 @@ impl DesiredCluster {
         owners.into_iter().map(|owner| owner.manifest.clone()).collect()
     }
 
-    fn backup_drift(&self, object: &ObjectPreview) -> Intended {
+    fn backup_drift(&self, object: &ObjectPreview) -> SpecComparison {
         // `before` is the value in Git. Fields that exist only in the live object do not matter.
         let drifted = object.drift.iter().filter(|change| is_backup_field(&change.pointer) && change.before.is_some());
         let uncertain = object
@@ -82,8 +87,10 @@ impl DesiredCluster {
             .iter()
             .filter(|field| is_backup_field(&field.pointer) || BACKUP_POINTER.starts_with(&field.pointer));
 
-        Intended::Compared {
-            missing: drifted.map(|change| Missing { path: change.path.clone(), by: change.by.clone() }).collect(),
+        SpecComparison::Compared {
+            drifted: drifted
+                .map(|change| DriftedField { path: change.path.clone(), changed_by: change.by.clone() })
+                .collect(),
             unsure: uncertain.map(|field| (field.path.clone(), field.why.clone())).collect(),
             summary: self.summarize_backup_spec(),
         }

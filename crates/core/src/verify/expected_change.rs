@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::{Attempt, DesiredCluster, KEYS, Proof};
-use crate::model::backup::Backup;
+use super::{DesiredCluster, ProofCriteria, REQUIRED_SECRET_KEYS, TestBackup};
+use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::observed::BackupObject;
 
@@ -28,31 +28,31 @@ pub struct ExpectedChange<'a> {
 }
 
 impl ExpectedChange<'_> {
-    pub fn backup_spec(&self) -> &Backup {
+    pub fn backup_spec(&self) -> &BackupSpec {
         &self.desired.cluster.backup
     }
 
     /// Returns the conditions under which a backup proves the change.
-    pub fn proof_criteria(&self) -> Proof<'_> {
-        Proof {
+    pub fn proof_criteria(&self) -> ProofCriteria<'_> {
+        ProofCriteria {
             incident: &self.incident.id,
             cluster: self.desired.name(),
             storages: self.storages,
             since: self.merged_at,
-            change: self.digest,
-            home: self.backup_spec(),
+            change_digest: self.digest,
+            spec: self.backup_spec(),
         }
     }
 
     /// Describes the test backup for the change. It prefers a storage that a schedule writes to.
-    pub fn test_backup(&self) -> Attempt<'_> {
+    pub fn test_backup(&self) -> TestBackup<'_> {
         let mut scheduled = self.backup_spec().schedules.iter().map(|schedule| &schedule.storage);
         let storage = scheduled.find(|name| self.storages.contains(name)).or(self.storages.first());
 
-        Attempt {
+        TestBackup {
             stage: self.stage,
             namespace: &self.desired.namespace,
-            proof: self.proof_criteria(),
+            criteria: self.proof_criteria(),
             storage: storage.map(String::as_str).unwrap_or_default(),
             rules: self.desired.rules,
         }
@@ -60,7 +60,8 @@ impl ExpectedChange<'_> {
 
     /// Returns the end of the collector's grace period, if this stage starts the collector.
     pub fn collector_grace_end(&self, applied_at: Timestamp) -> Option<Timestamp> {
-        let starts_collector = self.stage.has_reached(Stage::Resume) && self.backup_spec().pitr_on().is_some();
+        let starts_collector =
+            self.stage.has_reached(Stage::Resume) && self.backup_spec().active_pitr_storage().is_some();
         starts_collector.then(|| applied_at.saturating_add(COLLECTOR_GRACE_PERIOD).unwrap_or(applied_at))
     }
 
@@ -83,7 +84,7 @@ impl ExpectedChange<'_> {
             if storage.kind() == "s3"
                 && let Some(secret) = storage.credentials_secret()
             {
-                secrets.entry(secret).or_default().extend(KEYS);
+                secrets.entry(secret).or_default().extend(REQUIRED_SECRET_KEYS);
             }
 
             let ca_bundle = &storage.value["s3"]["caBundle"];

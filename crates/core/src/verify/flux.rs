@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::object_status::{self, Condition, condition, text_at};
-use super::revision::{Carries, abbreviate, commit_id};
+use super::revision::{ContainsChange, abbreviate, commit_id};
 use super::verdict::{Check, CheckName};
 use crate::model::shell::is_safe_operand;
 use crate::suggestion::{Hint, SuggestedCommand};
@@ -21,14 +21,13 @@ const TRANSIENT_ERRORS: [&str; 5] =
 
 /// A live Flux Kustomization.
 #[derive(Debug, Clone, Copy)]
-// RENAME: FluxKustomization
-pub struct Flux<'a> {
+pub struct FluxKustomization<'a> {
     pub object: &'a Value,
     /// The source object, such as a `GitRepository`, if it could be read.
     pub source: Option<&'a Value>,
 }
 
-impl Flux<'_> {
+impl FluxKustomization<'_> {
     /// Returns the commits that the Kustomization and its source refer to.
     pub fn commits(&self) -> Vec<String> {
         let source = self.source.map(|source| text_at(source, "/status/artifact/revision")).unwrap_or_default();
@@ -55,17 +54,17 @@ impl Flux<'_> {
         format!("Flux `Kustomization {name}`")
     }
 
-    pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> Carries) -> Check {
+    pub(super) fn check(&self, commit_has_change: &dyn Fn(&str) -> ContainsChange) -> Check {
         let revision_has_change = |revision: &str| commit_id(revision).map(commit_has_change);
         let ready = condition(self.object, "Ready");
         let applied = self.applied_revision();
         match revision_has_change(applied) {
-            Some(Carries::Yes) => return self.passed(applied, ready.as_ref()),
+            Some(ContainsChange::Yes) => return self.passed(applied, ready.as_ref()),
             None if !applied.is_empty() => return self.not_a_commit(applied),
             _ => {}
         }
         let attempted = text_at(self.object, "/status/lastAttemptedRevision");
-        if revision_has_change(attempted) == Some(Carries::Yes)
+        if revision_has_change(attempted) == Some(ContainsChange::Yes)
             && let Some(ready) = ready.as_ref().filter(|ready| ready.status == "False")
         {
             if FAILED_AFTER_APPLY.contains(&ready.reason) {
@@ -80,7 +79,7 @@ impl Flux<'_> {
                 return Check::failed(CheckName::Applied, message);
             }
         }
-        if revision_has_change(applied) == Some(Carries::Unknown) {
+        if revision_has_change(applied) == Some(ContainsChange::Unknown) {
             let message = format!("{} applied {}, which is not in this clone", self.name(), abbreviate(applied));
             return Check::cannot_tell(CheckName::Applied, message).hint(SuggestedCommand::git("fetch"));
         }
@@ -105,7 +104,7 @@ impl Flux<'_> {
         &self,
         applied: &str,
         ready: Option<&Condition<'_>>,
-        revision_has_change: &dyn Fn(&str) -> Option<Carries>,
+        revision_has_change: &dyn Fn(&str) -> Option<ContainsChange>,
     ) -> Check {
         let progress = match applied {
             "" => "nothing was applied yet".to_owned(),
@@ -129,13 +128,13 @@ impl Flux<'_> {
         &self,
         source: &Value,
         progress: &str,
-        revision_has_change: &dyn Fn(&str) -> Option<Carries>,
+        revision_has_change: &dyn Fn(&str) -> Option<ContainsChange>,
     ) -> Option<Check> {
         let kind = text_at(source, "/kind");
         let namespace = text_at(source, "/metadata/namespace");
         let source_name = format!("`{kind} {namespace}/{}`", text_at(source, "/metadata/name"));
         let revision = text_at(source, "/status/artifact/revision");
-        if revision_has_change(revision) == Some(Carries::Yes) {
+        if revision_has_change(revision) == Some(ContainsChange::Yes) {
             return None;
         }
         if source.pointer("/spec/suspend") == Some(&Value::Bool(true)) {

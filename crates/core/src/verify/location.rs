@@ -9,14 +9,13 @@ use crate::model::observed::BackupObject;
 
 /// The parsed `status.destination` of a backup on S3.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: BackupDestination
-pub struct Destination {
+pub struct BackupDestination {
     pub bucket: String,
     /// The prefix and the backup's name, without surrounding slashes.
     pub path: String,
 }
 
-impl Destination {
+impl BackupDestination {
     /// Parses `s3://bucket/prefix/name`.
     pub fn parse(text: &str) -> Option<Self> {
         let (bucket, path) = text.strip_prefix("s3://")?.split_once('/')?;
@@ -26,8 +25,7 @@ impl Destination {
     }
 }
 
-// RENAME: check_location
-pub fn place(backup: &BackupObject, storage: &Storage) -> Check {
+pub fn check_location(backup: &BackupObject, storage: &Storage) -> Check {
     match storage.kind() {
         "s3" => {}
         "filesystem" if backup.destination.starts_with("pvc/") => {
@@ -39,7 +37,7 @@ pub fn place(backup: &BackupObject, storage: &Storage) -> Check {
             return Check::cannot_tell(CheckName::Place, message);
         }
     }
-    match elsewhere(&backup.destination, backup.endpoint(), storage) {
+    match location_mismatch(&backup.destination, backup.endpoint(), storage) {
         Some(reason) => Check::failed(CheckName::Place, format!("it {reason}")),
         None => Check::passed(
             CheckName::Place,
@@ -49,9 +47,8 @@ pub fn place(backup: &BackupObject, storage: &Storage) -> Check {
 }
 
 /// Describes how a backup's destination or endpoint differs from an S3 storage, as a phrase that follows its name.
-// RENAME: location_mismatch
-pub fn elsewhere(destination: &str, endpoint: Option<String>, storage: &Storage) -> Option<String> {
-    let Some(parsed) = Destination::parse(destination) else {
+pub fn location_mismatch(destination: &str, endpoint: Option<String>, storage: &Storage) -> Option<String> {
+    let Some(parsed) = BackupDestination::parse(destination) else {
         return Some(format!("gives `{destination}` as its location, which is not in a bucket"));
     };
     let prefix = destination_prefix(storage);
@@ -82,9 +79,11 @@ mod tests {
         let s3 = json!({"bucket": bucket, "prefix": prefix, "endpointUrl": "https://minio.b.example:9000"});
         let storage = Storage { name: "minio-b".to_owned(), value: json!({"type": "s3", "s3": s3}) };
         let status = json!({"state": "Succeeded", "destination": destination, "s3": {"endpointUrl": endpoint}});
-        let check =
-            place(&BackupObject::read(&json!({"metadata": {"name": "b1"}, "spec": {}, "status": status})), &storage);
-        (check.outcome, check.fact)
+        let check = check_location(
+            &BackupObject::from_value(&json!({"metadata": {"name": "b1"}, "spec": {}, "status": status})),
+            &storage,
+        );
+        (check.outcome, check.message)
     }
 
     #[test]
@@ -118,7 +117,8 @@ mod tests {
         let storage = Storage { name: "nas".to_owned(), value: json!({"type": "filesystem"}) };
         let outcome_for = |destination: &str| {
             let status = json!({"state": "Succeeded", "destination": destination});
-            place(&BackupObject::read(&json!({"metadata": {}, "spec": {}, "status": status})), &storage).outcome
+            check_location(&BackupObject::from_value(&json!({"metadata": {}, "spec": {}, "status": status})), &storage)
+                .outcome
         };
         assert_eq!((outcome_for("pvc/xb-1"), outcome_for("s3://a/b")), (Outcome::Passed, Outcome::CannotTell));
     }

@@ -7,8 +7,7 @@ use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The state of a proposal in Git. All commit ids are abbreviated.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ProposalMerge
-pub struct Merged {
+pub struct ProposalMerge {
     pub base: String,
     /// The branch that leeward created for the proposal.
     pub branch: String,
@@ -18,8 +17,7 @@ pub struct Merged {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum MergedState {
     /// The change is in the base branch and takes effect.
-    // RENAME: Active
-    Stands {
+    Active {
         /// The proposal's commit, if the clone has it.
         commit: Option<String>,
         /// The merge commit, if there is one.
@@ -36,12 +34,10 @@ pub enum MergedState {
     WithoutEffect {
         folder: String,
         /// How the build differs from the incident's record.
-        // RENAME: reason
-        why: String,
+        reason: String,
     },
     /// The change was merged and later removed.
-    // RENAME: Reverted
-    TakenOut {
+    Reverted {
         /// The commit that removed it.
         by: String,
         /// The subject of that commit.
@@ -53,15 +49,13 @@ pub enum MergedState {
         tip: String,
     },
     /// A shallow clone does not have enough history to tell.
-    // RENAME: ShallowHistory
-    CutOff,
+    ShallowHistory,
 }
 
-// RENAME: check_merged
-pub fn merged(proposal: &Merged) -> Check {
-    let Merged { base, branch, state } = proposal;
+pub fn check_merged(proposal: &ProposalMerge) -> Check {
+    let ProposalMerge { base, branch, state } = proposal;
     match state {
-        MergedState::Stands { commit, merge } => {
+        MergedState::Active { commit, merge } => {
             let message = match (commit, merge) {
                 (Some(commit), Some(merge)) => format!("{commit} is in {base} (merge {merge})"),
                 (Some(commit), None) => format!("it is in {base} since {commit}"),
@@ -74,12 +68,12 @@ pub fn merged(proposal: &Merged) -> Check {
             let message = format!("its files are in {base}, but `{kustomization}` no longer includes them");
             Check::failed(CheckName::Merged, message).hint(repair)
         }
-        MergedState::WithoutEffect { folder, why: reason } => {
+        MergedState::WithoutEffect { folder, reason } => {
             let message = format!("its files are in {base}, but {reason}");
             Check::failed(CheckName::Merged, message)
                 .hint(SuggestedCommand::git("log").switch("-p").switch("--").operand(folder))
         }
-        MergedState::TakenOut { by, summary } => {
+        MergedState::Reverted { by, summary } => {
             let message = format!("it was in {base}, but {by} `{summary}` removed it");
             Check::failed(CheckName::Merged, message).hint(SuggestedCommand::git("show").operand(by))
         }
@@ -87,7 +81,7 @@ pub fn merged(proposal: &Merged) -> Check {
             let message = format!("{tip} of `{branch}` is not in {base}, as of the last fetch");
             Check::waiting(CheckName::Merged, message).hint("merge its pull request, then: git fetch")
         }
-        MergedState::CutOff => Check::cannot_tell(
+        MergedState::ShallowHistory => Check::cannot_tell(
             CheckName::Merged,
             format!("this clone does not have enough history of {base} to find it"),
         )

@@ -2,27 +2,26 @@
 //!
 //! The two can differ if someone edits the overlay or its base but leaves the record unchanged.
 
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, MovedSchedule, REVISION_ANNOTATION, Stage};
 
 /// Describes the first change that the incident records but `spec` lacks.
-// RENAME: find_missing_change
-pub fn missing(incident: &Incident, spec: &Backup) -> Option<String> {
+pub fn find_missing_change(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     schedule_mismatch(incident, spec)
         .or_else(|| pitr_mismatch(incident, spec))
         .or_else(|| storage_mismatch(incident, spec))
         .or_else(|| restart_annotation_mismatch(incident, spec))
 }
 
-fn schedule_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
+fn schedule_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     if incident.stage == Stage::Failback {
         let is_restored = |moved: &&MovedSchedule| {
-            spec.schedule(&moved.was).is_some_and(|schedule| schedule.storage == moved.storage_was)
+            spec.schedule(&moved.original_name).is_some_and(|schedule| schedule.storage == moved.original_storage)
         };
         let unrestored = incident.schedules.iter().find(|moved| !is_restored(moved))?;
         return Some(format!(
             "the build has no schedule `{}` on `{}`, to which it returned",
-            unrestored.was, unrestored.storage_was
+            unrestored.original_name, unrestored.original_storage
         ));
     }
     if !incident.has_moved() {
@@ -30,21 +29,24 @@ fn schedule_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
     }
 
     for moved in &incident.schedules {
-        let Some(schedule) = spec.schedule(&moved.now) else {
-            return Some(format!("the build has no schedule `{}`, to which `{}` was moved", moved.now, moved.was));
+        let Some(schedule) = spec.schedule(&moved.new_name) else {
+            return Some(format!(
+                "the build has no schedule `{}`, to which `{}` was moved",
+                moved.new_name, moved.original_name
+            ));
         };
         if !incident.to.storages.contains(&schedule.storage) {
             let expected = incident.to.storages.join("`, `");
             return Some(format!(
                 "schedule `{}` has storage `{}` in the build, not `{expected}`",
-                moved.now, schedule.storage
+                moved.new_name, schedule.storage
             ));
         }
     }
     None
 }
 
-fn pitr_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
+fn pitr_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     // PITR may stay on if the incident does not affect the binlog storage.
     let affects_binlogs = incident.action == Action::Buffer || incident.moves_binlogs();
     let was_on = incident.pitr.was_enabled && incident.action.is_outage() && affects_binlogs;
@@ -63,7 +65,7 @@ fn pitr_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
 }
 
 /// Finds a new storage that is missing, or that does not use the Secret of a key rotation.
-fn storage_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
+fn storage_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let to = &incident.to;
     let backups = to.storages.iter().map(|name| (name, "backups"));
     let binlogs = Some((&to.binlogs, "binlogs")).filter(|(name, _)| !name.is_empty());
@@ -81,9 +83,9 @@ fn storage_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
 }
 
 /// If a rotation keeps the Secret's name, the binlog collector uses the old keys until an annotation restarts it.
-fn restart_annotation_mismatch(incident: &Incident, spec: &Backup) -> Option<String> {
+fn restart_annotation_mismatch(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let id = &incident.id;
-    let binlogs = &incident.pitr.storage_was;
+    let binlogs = &incident.pitr.original_storage;
     let is_same_name = incident.has_new_keys() && incident.to.target.is_empty();
     let needs_restart = is_same_name && incident.pitr.was_enabled && incident.from.storages.contains(binlogs);
     if !needs_restart {
@@ -131,7 +133,7 @@ confirmed_backup: null
             let storages =
                 json!({"minio-a": {"type": "s3"}, "minio-b": {"type": "s3"}, "minio-b-binlogs": {"type": "s3"}});
             let spec = json!({"schedule": [schedule], "pitr": pitr, "storages": storages});
-            missing(&incident, &Backup::read(&spec).unwrap())
+            find_missing_change(&incident, &BackupSpec::from_value(&spec).unwrap())
         };
         let binlogs = "minio-b-binlogs";
         assert_eq!(mismatch("protect", "daily-x", "minio-b", (false, binlogs)), None);
@@ -139,7 +141,11 @@ confirmed_backup: null
         let stayed = Incident::parse(&INCIDENT.replace("\"minio-b-binlogs\"", "\"\"")).unwrap();
         let on = json!({"schedule": [{"name": "daily-x", "schedule": "0 0 * * *", "storageName": "minio-b"}],
             "pitr": {"enabled": true, "storageName": "archive"}, "storages": {"minio-b": {"type": "s3"}}});
-        assert_eq!(missing(&stayed, &Backup::read(&on).unwrap()), None, "binlogs of another storage stay on");
+        assert_eq!(
+            find_missing_change(&stayed, &BackupSpec::from_value(&on).unwrap()),
+            None,
+            "binlogs of another storage stay on"
+        );
         let message = |found: Option<String>| found.unwrap();
         let renamed = mismatch("protect", "daily", "minio-b", (false, binlogs));
         let back = mismatch("protect", "daily-x", "minio-a", (false, binlogs));
@@ -165,7 +171,7 @@ confirmed_backup: null
                 .replace("\"minio-b\", storages", &format!("\"{target}\", storages"));
             let schedule = json!({"name": "daily-x", "schedule": "0 0 * * *", "storageName": "minio-b"});
             let spec = json!({"schedule": [schedule], "storages": storages});
-            missing(&Incident::parse(&file).unwrap(), &Backup::read(&spec).unwrap())
+            find_missing_change(&Incident::parse(&file).unwrap(), &BackupSpec::from_value(&spec).unwrap())
         };
         let storages_with_secret = |secret: &str| {
             let storage = json!({"type": "s3", "s3": {"credentialsSecret": secret}});

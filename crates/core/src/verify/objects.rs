@@ -4,50 +4,48 @@
 //! (docs/operator.md 1, 12.23).
 
 use super::verdict::{Check, CheckName};
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 
 /// The smallest `.md5` file that a real backup has (docs/operator.md 12.23).
 const MIN_MD5_BYTES: u64 = 23_000;
 
 /// The result of listing a backup's destination.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: BackupFiles
-pub enum Objects {
-    Counted(Count),
-    Unread(Trouble),
+pub enum BackupFiles {
+    Counted(BackupFileTotals),
+    Unread(RequestError),
     /// The backup is on a persistent volume, which cannot be listed.
     OnVolume,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-// RENAME: BackupFileTotals
-pub struct Count {
+pub struct BackupFileTotals {
     /// The number of data objects.
     pub parts: u64,
     pub bytes: u64,
     /// The size of the `.md5` file, if it exists.
-    // RENAME: md5_bytes
-    pub md5: Option<u64>,
+    pub md5_bytes: Option<u64>,
 }
 
 /// Runs the check. Returns `None` for a backup on a volume.
-// RENAME: check_objects
-pub fn objects(files: &Objects) -> Option<Check> {
+pub fn check_objects(files: &BackupFiles) -> Option<Check> {
     let failed = |message: String| Some(Check::failed(CheckName::Objects, message));
     match files {
-        Objects::OnVolume => None,
-        Objects::Unread(error) => Some(Check::unread(CheckName::Objects, "the list of the backup's files", error)),
-        Objects::Counted(Count { parts: 0, .. }) => failed("there are no files at its location".to_owned()),
-        Objects::Counted(Count { parts, bytes: 0, .. }) => {
+        BackupFiles::OnVolume => None,
+        BackupFiles::Unread(error) => Some(Check::unread(CheckName::Objects, "the list of the backup's files", error)),
+        BackupFiles::Counted(BackupFileTotals { parts: 0, .. }) => {
+            failed("there are no files at its location".to_owned())
+        }
+        BackupFiles::Counted(BackupFileTotals { parts, bytes: 0, .. }) => {
             failed(format!("there are {parts} objects, all of them empty"))
         }
-        Objects::Counted(Count { md5: None, parts, bytes }) => {
+        BackupFiles::Counted(BackupFileTotals { md5_bytes: None, parts, bytes }) => {
             failed(format!("{}, but no `.md5`, which a backup writes last", describe_objects(*parts, *bytes)))
         }
-        Objects::Counted(Count { md5: Some(0), parts, bytes }) => {
+        BackupFiles::Counted(BackupFileTotals { md5_bytes: Some(0), parts, bytes }) => {
             failed(format!("{}, but an empty `.md5`", describe_objects(*parts, *bytes)))
         }
-        Objects::Counted(Count { md5: Some(md5), parts, bytes }) => {
+        BackupFiles::Counted(BackupFileTotals { md5_bytes: Some(md5), parts, bytes }) => {
             // The operator's scripts call such a backup empty but do not fail it, so this is only a remark.
             let small = if *md5 < MIN_MD5_BYTES {
                 format!(" (of {md5} bytes, less than a real backup's)")
@@ -65,12 +63,11 @@ pub fn objects(files: &Objects) -> Option<Check> {
 /// Returns a text such as `1204 objects, 38.1 GiB`.
 fn describe_objects(parts: u64, bytes: u64) -> String {
     let objects = if parts == 1 { "object" } else { "objects" };
-    format!("{parts} {objects}, {}", size(bytes))
+    format!("{parts} {objects}, {}", format_size(bytes))
 }
 
 /// Formats a size in binary units, rounded down to one decimal.
-// RENAME: format_size
-pub fn size(bytes: u64) -> String {
+pub fn format_size(bytes: u64) -> String {
     let units = ["KiB", "MiB", "GiB", "TiB"];
     if bytes < 1024 {
         return format!("{bytes} bytes");
@@ -95,8 +92,9 @@ mod tests {
     #[test]
     fn bytes_and_the_md5_are_both_needed() {
         let run_check = |parts, bytes, md5| {
-            let check = objects(&Objects::Counted(Count { parts, bytes, md5 })).unwrap();
-            (check.outcome, check.fact)
+            let check =
+                check_objects(&BackupFiles::Counted(BackupFileTotals { parts, bytes, md5_bytes: md5 })).unwrap();
+            (check.outcome, check.message)
         };
         let expected = |outcome, message: &str| (outcome, message.to_owned());
         let complete = expected(Outcome::Passed, "1204 objects, 38.1 GiB, `.md5` there");
@@ -108,6 +106,6 @@ mod tests {
         let small =
             expected(Outcome::Passed, "2 objects, 900 bytes, `.md5` there (of 66 bytes, less than a real backup's)");
         assert_eq!(run_check(2, 900, Some(66)), small);
-        assert_eq!(objects(&Objects::OnVolume), None);
+        assert_eq!(check_objects(&BackupFiles::OnVolume), None);
     }
 }

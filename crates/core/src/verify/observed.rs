@@ -7,8 +7,8 @@ use jiff::Timestamp;
 
 use super::object_status::{self, condition};
 use super::verdict::{Check, CheckName};
-use crate::model::cron::{Hazard, hazard};
-use crate::model::live::Trouble;
+use crate::model::cron::{CronHazard, find_hazard};
+use crate::model::live::RequestError;
 use crate::model::observed::ClusterState;
 use crate::model::shell::kubectl_command;
 
@@ -16,22 +16,18 @@ use crate::model::shell::kubectl_command;
 const VALIDATION_ERRORS: [&str; 2] = ["validate cr:", "has unsupported type"];
 
 #[derive(Debug, Clone, Copy)]
-// RENAME: ObservedCheckInput
-pub struct Operated<'a> {
+pub struct ObservedCheckInput<'a> {
     pub cluster: &'a ClusterState,
     /// The name and state of each unfinished restore of the cluster.
-    pub restores: Result<&'a [(String, String)], &'a Trouble>,
-    // RENAME: merged_at
-    pub since: Option<Timestamp>,
+    pub restores: Result<&'a [(String, String)], &'a RequestError>,
+    pub merged_at: Option<Timestamp>,
     /// Until this time, an error state is attributed to a binlog collector that is still starting.
-    // RENAME: grace_until
-    pub grace: Option<Timestamp>,
+    pub grace_until: Option<Timestamp>,
     pub now: Timestamp,
 }
 
-// RENAME: check_observed
-pub fn observed(input: &Operated<'_>) -> Check {
-    let Operated { cluster, .. } = input;
+pub fn check_observed(input: &ObservedCheckInput<'_>) -> Check {
+    let ObservedCheckInput { cluster, .. } = input;
     if let Some(since) = cluster.meta.deleted {
         return Check::failed(CheckName::Observed, format!("the cluster is being deleted since {since}"));
     }
@@ -71,11 +67,11 @@ pub fn observed(input: &Operated<'_>) -> Check {
 
 /// Fails if the collector's grace period is over, or if a validation error appeared after the merge.
 /// Any other error may clear with the next reconcile, so the check keeps waiting.
-fn check_error_state(input: &Operated<'_>, generations: &str) -> Check {
+fn check_error_state(input: &ObservedCheckInput<'_>, generations: &str) -> Check {
     let cluster = input.cluster;
     let messages: Vec<String> = cluster.messages.iter().map(|message| object_status::quote_message(message)).collect();
     let details = if messages.is_empty() { String::new() } else { format!(": {}", messages.join("; ")) };
-    if let Some(grace) = input.grace.filter(|grace| input.now < *grace) {
+    if let Some(grace) = input.grace_until.filter(|grace| input.now < *grace) {
         let message = format!(
             "the cluster is in error while the binlog collector starts, which may take until {}, {generations}{details}",
             grace.strftime("%H:%M:%S")
@@ -84,10 +80,10 @@ fn check_error_state(input: &Operated<'_>, generations: &str) -> Check {
     }
     let message = format!("the cluster is in error, {generations}{details}");
     let since = condition(&cluster.value, "error").filter(|error| error.status == "True").and_then(|error| error.since);
-    let is_newer = since.zip(input.since).is_some_and(|(since, change)| since >= change);
+    let is_newer = since.zip(input.merged_at).is_some_and(|(since, change)| since >= change);
     let is_validation_error =
         messages.iter().any(|message| VALIDATION_ERRORS.iter().any(|phrase| message.contains(phrase)));
-    if input.grace.is_some() || is_newer && is_validation_error {
+    if input.grace_until.is_some() || is_newer && is_validation_error {
         let name = &cluster.meta.name;
         let namespace = cluster.meta.namespace.as_str();
         let command = kubectl_command("describe", "pxc", name, Some(namespace));
@@ -99,7 +95,7 @@ fn check_error_state(input: &Operated<'_>, generations: &str) -> Check {
 /// Names a setting that is known to make the operator panic.
 fn known_panic_cause(cluster: &ClusterState) -> Option<String> {
     let backup = cluster.backup().ok()?;
-    let every = backup.schedules.iter().find(|schedule| hazard(&schedule.cron) == Some(Hazard::Every));
+    let every = backup.schedules.iter().find(|schedule| find_hazard(&schedule.cron) == Some(CronHazard::Every));
     let cron = every.map(|schedule| format!("`@every` of schedule `{}`", schedule.name));
     cron.or_else(|| backup.pitr.lacks_memory().then(|| "`pitr.resources` without memory".to_owned()))
 }
@@ -127,15 +123,15 @@ mod tests {
 
     /// Checks a ready, reconciled cluster with the given `spec.backup`.
     fn run_check(backup: &Value) -> Check {
-        let cluster = ClusterState::read(&json!({
+        let cluster = ClusterState::from_value(&json!({
             "metadata": {"name": "c", "namespace": "n", "generation": 3}, "spec": {"backup": backup},
             "status": {"state": "ready", "observedGeneration": 3}
         }));
-        observed(&Operated {
+        check_observed(&ObservedCheckInput {
             cluster: &cluster,
             restores: Ok(&[]),
-            since: None,
-            grace: None,
+            merged_at: None,
+            grace_until: None,
             now: Timestamp::UNIX_EPOCH,
         })
     }
@@ -146,7 +142,7 @@ mod tests {
         assert_eq!(run_check(&schedule("0 0 * * *")).outcome, Outcome::Passed);
         let every = run_check(&schedule("@every 1h"));
         let message = "the operator crashes on `@every` of schedule `often`, although it reports observedGeneration 3 = generation and `ready`";
-        assert_eq!((every.outcome, every.fact.as_str()), (Outcome::CannotTell, message));
+        assert_eq!((every.outcome, every.message.as_str()), (Outcome::CannotTell, message));
         let pitr =
             |is_on: bool, requests: &Value| json!({"pitr": {"enabled": is_on, "resources": {"requests": requests}}});
         let cpu = json!({"cpu": "1"});
@@ -158,13 +154,18 @@ mod tests {
     #[test]
     fn an_error_state_passes_if_unhealthy_backups_are_allowed() {
         let run_check = |spec: Value| {
-            let cluster = ClusterState::read(&json!({
+            let cluster = ClusterState::from_value(&json!({
                 "metadata": {"name": "c", "namespace": "n", "generation": 3}, "spec": spec,
                 "status": {"state": "error", "observedGeneration": 3}
             }));
-            let input =
-                Operated { cluster: &cluster, restores: Ok(&[]), since: None, grace: None, now: Timestamp::UNIX_EPOCH };
-            observed(&input).outcome
+            let input = ObservedCheckInput {
+                cluster: &cluster,
+                restores: Ok(&[]),
+                merged_at: None,
+                grace_until: None,
+                now: Timestamp::UNIX_EPOCH,
+            };
+            check_observed(&input).outcome
         };
         assert_eq!(run_check(json!({})), Outcome::Waiting);
         assert_eq!(run_check(json!({"unsafeFlags": {"backupIfUnhealthy": true}})), Outcome::Passed);

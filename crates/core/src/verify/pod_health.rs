@@ -5,7 +5,7 @@
 
 use super::FailingPod;
 use crate::diagnose::{Cause, Confidence, Evidence, Remedy, Scanner, diagnose};
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::observed::{ContainerState, PodState};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand};
 
@@ -25,8 +25,8 @@ pub enum PodHealth {
 
 impl PodHealth {
     pub fn from_status(pod: &PodState, container: &str) -> Self {
-        if !pod.unscheduled.is_empty() {
-            return Self::cannot_start(pod, "it is not scheduled", &pod.unscheduled);
+        if !pod.scheduling_error.is_empty() {
+            return Self::cannot_start(pod, "it is not scheduled", &pod.scheduling_error);
         }
 
         if let Some(state) = pod.containers.iter().find(|state| state.name == container)
@@ -47,15 +47,15 @@ impl PodHealth {
 
         Self::CannotStart(FailingPod {
             pod: pod.meta.name.clone(),
-            fact: format!("{reason}: {shortened}"),
-            is_sure: false,
+            message: format!("{reason}: {shortened}"),
+            is_permanent: false,
             hint: with_pod_name(SuggestedCommand::kubectl("describe").operand("pod"), pod).map(Hint::from),
         })
     }
 }
 
 fn has_crashed(state: &ContainerState) -> bool {
-    !state.is_running && state.ended.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0)
+    !state.is_running && state.terminated.as_ref().is_some_and(|(exit_code, _)| *exit_code != 0)
 }
 
 /// Tells reasons such as `ImagePullBackOff` from those of a normal start, such as `ContainerCreating`.
@@ -68,15 +68,15 @@ pub fn explain_crash(
     pod: &PodState,
     container: &str,
     is_previous_run: bool,
-    log: Result<Vec<u8>, Trouble>,
+    log: Result<Vec<u8>, RequestError>,
 ) -> FailingPod {
     let name = pod.meta.name.clone();
     let hint = suggest_diagnosis(pod, container, is_previous_run);
     let log = match log {
         Ok(log) => log,
         Err(error) => {
-            let message = format!("it failed, and its log was not read: {}", error.fact);
-            return FailingPod { pod: name, fact: message, is_sure: false, hint: error.hint.or(hint) };
+            let message = format!("it failed, and its log was not read: {}", error.message);
+            return FailingPod { pod: name, message, is_permanent: false, hint: error.hint.or(hint) };
         }
     };
 
@@ -89,7 +89,7 @@ pub fn explain_crash(
         cause => format!("{}: {} ({})", cause.name(), cause.claim(), likeliest.confidence.as_str()),
     };
     let is_permanent = likeliest.confidence == Confidence::Certain && persists_after_retry(likeliest.cause);
-    FailingPod { pod: name, fact: message, is_sure: is_permanent, hint }
+    FailingPod { pod: name, message, is_permanent, hint }
 }
 
 /// A wrong key, policy or name and a full quota persist. An unreachable server may come back.

@@ -6,14 +6,13 @@
 
 use jiff::Timestamp;
 
-use super::location::elsewhere;
-use crate::model::backup::{Backup, Storage};
+use super::location::location_mismatch;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::observed::{BackupObject, BackupState};
 
 /// The conditions under which a backup proves a change.
 #[derive(Debug, Clone, Copy)]
-// RENAME: ProofCriteria
-pub struct Proof<'a> {
+pub struct ProofCriteria<'a> {
     pub incident: &'a str,
     pub cluster: &'a str,
     /// The storages on which a backup counts.
@@ -21,35 +20,30 @@ pub struct Proof<'a> {
     /// When the current version of the change was merged.
     pub since: Option<Timestamp>,
     /// Identifies that version in the labels of test backups.
-    // RENAME: change_digest
-    pub change: &'a str,
+    pub change_digest: &'a str,
     /// The cluster's `spec.backup` in Git.
-    // RENAME: spec
-    pub home: &'a Backup,
+    pub spec: &'a BackupSpec,
 }
 
-impl Proof<'_> {
+impl ProofCriteria<'_> {
     /// Returns whether a backup belongs to the cluster and uses one of the storages.
-    // RENAME: is_on_target
-    pub fn is_there(&self, backup: &BackupObject) -> bool {
+    pub fn is_on_target(&self, backup: &BackupObject) -> bool {
         backup.cluster == self.cluster && self.storages.contains(&backup.storage)
     }
 
     /// Returns whether a backup is on the target and was made with the change in place. It may still run or have failed.
     pub fn covers(&self, backup: &BackupObject) -> bool {
-        self.is_there(backup) && self.outdated_reason(backup).is_none()
+        self.is_on_target(backup) && self.outdated_reason(backup).is_none()
     }
 
     /// Returns whether a backup proves the change.
-    // RENAME: is_met_by
-    pub fn is_given_by(&self, backup: &BackupObject) -> bool {
-        self.fault(backup).is_none()
+    pub fn is_met_by(&self, backup: &BackupObject) -> bool {
+        self.rejection_reason(backup).is_none()
     }
 
     /// Explains why a backup does not prove the change, as a phrase that follows its name.
-    // RENAME: rejection_reason
-    pub fn fault(&self, backup: &BackupObject) -> Option<String> {
-        if let Some(reason) = self.stray(backup) {
+    pub fn rejection_reason(&self, backup: &BackupObject) -> Option<String> {
+        if let Some(reason) = self.unrelated_reason(backup) {
             return Some(reason);
         }
         if backup.state != BackupState::Succeeded {
@@ -58,7 +52,7 @@ impl Proof<'_> {
         if let Some(since) = backup.meta.deleted {
             return Some(format!("is being deleted since {since}"));
         }
-        let Some(storage) = self.home.storages.get(&backup.storage) else {
+        let Some(storage) = self.spec.storages.get(&backup.storage) else {
             return Some(format!("went to `{}`, which Git no longer lists", backup.storage));
         };
         if storage.kind() != "s3" || !backup.destination.starts_with("s3://") {
@@ -72,14 +66,13 @@ impl Proof<'_> {
 
     /// Returns whether a successful backup reports another location than Git declares.
     pub fn is_misplaced(&self, backup: &BackupObject) -> bool {
-        let storage = self.home.storages.get(&backup.storage).filter(|storage| storage.kind() == "s3");
+        let storage = self.spec.storages.get(&backup.storage).filter(|storage| storage.kind() == "s3");
         backup.state == BackupState::Succeeded
             && storage.is_some_and(|storage| location_problem(backup, storage).is_some())
     }
 
     /// Explains why a backup could not prove the change even if it succeeded, as a phrase that follows its name.
-    // RENAME: unrelated_reason
-    pub fn stray(&self, backup: &BackupObject) -> Option<String> {
+    pub fn unrelated_reason(&self, backup: &BackupObject) -> Option<String> {
         if backup.cluster != self.cluster {
             return Some(format!("belongs to cluster `{}`", backup.cluster));
         }
@@ -93,16 +86,16 @@ impl Proof<'_> {
     fn outdated_reason(&self, backup: &BackupObject) -> Option<String> {
         let non_empty = |non_empty: Option<&str>| non_empty.filter(|name| !name.is_empty()).map(str::to_owned);
         let expected =
-            self.home.storages.get(&backup.storage).and_then(|storage| non_empty(storage.credentials_secret()));
+            self.spec.storages.get(&backup.storage).and_then(|storage| non_empty(storage.credentials_secret()));
         let used = non_empty(backup.s3["credentialsSecret"].as_str());
         if let (Some(used), Some(expected)) = (used, expected)
             && used != expected
         {
             return Some(format!("used Secret `{used}`, not `{expected}`"));
         }
-        if let Some(labels) = backup.made_for.as_ref().filter(|labels| labels.incident == self.incident) {
+        if let Some(labels) = backup.tested_change.as_ref().filter(|labels| labels.incident == self.incident) {
             let other = "belongs to an earlier state of the change, so it does not prove the current one";
-            return (labels.change != self.change).then(|| other.to_owned());
+            return (labels.change != self.change_digest).then(|| other.to_owned());
         }
         let since = self.since?;
         if backup.meta.created.is_some_and(|created| created >= since) {
@@ -116,7 +109,7 @@ impl Proof<'_> {
 }
 
 fn location_problem(backup: &BackupObject, storage: &Storage) -> Option<String> {
-    elsewhere(&backup.destination, backup.endpoint(), storage)
+    location_mismatch(&backup.destination, backup.endpoint(), storage)
 }
 
 #[cfg(test)]
@@ -125,10 +118,10 @@ mod tests {
 
     use super::*;
 
-    fn spec() -> Backup {
+    fn spec() -> BackupSpec {
         let s3 =
             json!({"bucket": "dr/c1", "endpointUrl": "https://minio.b.example:9000", "credentialsSecret": "b-keys"});
-        Backup::read(&json!({"storages": {"b": {"type": "s3", "s3": s3}}})).unwrap()
+        BackupSpec::from_value(&json!({"storages": {"b": {"type": "s3", "s3": s3}}})).unwrap()
     }
 
     /// Sets the field at `pointer` in an otherwise valid backup and returns why that backup is rejected.
@@ -136,7 +129,14 @@ mod tests {
         let storages = ["b".to_owned()];
         let spec = spec();
         let since = "2026-11-22T10:00:00Z".parse().ok();
-        let proof = Proof { incident: "i", cluster: "c1", storages: &storages, since, change: "0a", home: &spec };
+        let proof = ProofCriteria {
+            incident: "i",
+            cluster: "c1",
+            storages: &storages,
+            since,
+            change_digest: "0a",
+            spec: &spec,
+        };
         let mut backup = json!({
             "metadata": {"name": "x", "creationTimestamp": "2026-11-22T10:00:00Z", "labels": {}},
             "spec": {"pxcCluster": "c1", "storageName": "b"},
@@ -144,9 +144,9 @@ mod tests {
                 "s3": {"endpointUrl": "https://minio.b.example:9000", "credentialsSecret": "b-keys"}},
         });
         *backup.pointer_mut(pointer).unwrap() = value.clone();
-        let backup = BackupObject::read(&backup);
-        let reason = proof.fault(&backup);
-        assert_eq!(proof.is_given_by(&backup), reason.is_none());
+        let backup = BackupObject::from_value(&backup);
+        let reason = proof.rejection_reason(&backup);
+        assert_eq!(proof.is_met_by(&backup), reason.is_none());
         reason
     }
 

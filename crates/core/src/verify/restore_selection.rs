@@ -5,7 +5,7 @@ use jiff::Timestamp;
 
 use super::ExpectedChange;
 use crate::model::observed::{BackupObject, BackupState};
-use crate::render::restore::{Restore, restore_name};
+use crate::render::restore::{RestoreManifest, restore_name};
 
 const BINLOG_GAP: &str = "the operator knows of no binlogs that follow this backup without a gap";
 
@@ -20,7 +20,7 @@ pub fn select_restores(
     backups: &[BackupObject],
     verified_backup: Option<&str>,
     collector_created_at: Option<Timestamp>,
-) -> Vec<Restore> {
+) -> Vec<RestoreManifest> {
     let incident = change.incident;
     let usable = backups.iter().filter(|backup| {
         backup.cluster == change.desired.name()
@@ -53,7 +53,7 @@ fn pitr_on_new_storage<'a>(
     backup: &BackupObject,
     collector_created_at: Option<Timestamp>,
 ) -> Pitr<'a> {
-    let storage = change.backup_spec().pitr_on().unwrap_or_default();
+    let storage = change.backup_spec().active_pitr_storage().unwrap_or_default();
     let is_collector_older =
         collector_created_at.zip(backup.meta.created).is_some_and(|(collector, backup)| collector <= backup);
 
@@ -72,7 +72,7 @@ fn pitr_on_new_storage<'a>(
 /// PITR is always omitted here. The operator reports the time of the last binlog without checking that the binlogs
 /// reach back to the backup (docs/operator.md, sections 9 and 12.4).
 fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) -> Pitr<'static> {
-    let storage = change.incident.pitr.storage_was.as_str();
+    let storage = change.incident.pitr.original_storage.as_str();
 
     let reason = if !change.incident.pitr.was_enabled || !change.backup_spec().storages.contains_key(storage) {
         "it was off, or its storage is gone".to_owned()
@@ -85,7 +85,7 @@ fn pitr_on_failed_storage(change: &ExpectedChange<'_>, backup: &BackupObject) ->
 }
 
 fn reports_continuous_binlogs(backup: &BackupObject) -> bool {
-    backup.restorable.is_some() && backup.pitr_ready != Some(false)
+    backup.latest_restorable_time.is_some() && backup.pitr_ready != Some(false)
 }
 
 fn build_restore(
@@ -94,18 +94,18 @@ fn build_restore(
     incident_id: &str,
     backup: &BackupObject,
     pitr: Pitr<'_>,
-) -> Restore {
+) -> RestoreManifest {
     let completed = backup.completed.map(|time| format!(" of {time}")).unwrap_or_default();
     let (binlogs, reason) = match pitr {
         Pitr::Included { storage } => (storage.to_owned(), String::new()),
         Pitr::Omitted { reason } => (String::new(), reason),
     };
 
-    Restore {
-        what: format!("{description}, {}{completed}", backup.storage),
+    RestoreManifest {
+        description: format!("{description}, {}{completed}", backup.storage),
         name: restore_name(name_part, incident_id, &format!("{}/{}", backup.meta.namespace, backup.meta.name)),
         backup: backup.meta.name.clone(),
         binlogs,
-        why: reason,
+        no_binlogs_reason: reason,
     }
 }

@@ -2,15 +2,14 @@
 //!
 //! The description is based on the current spec, so a cluster that has since moved to a third storage gets no warning.
 
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::incident::{Action, Incident, Stage};
 
 /// Returns the harmful effects of a revert, if there are any.
 ///
 /// `incident` is the record before the revert, and `spec` is `spec.backup` after it.
 /// `has_earlier_stage` says whether an earlier stage of the incident is still in Git.
-// RENAME: describe_revert_effects
-pub fn undone(incident: &Incident, spec: &Backup, has_earlier_stage: bool) -> Option<String> {
+pub fn describe_revert_effects(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
     let effects = [
         schedule_effect(incident, spec),
         pitr_effect(incident, spec, has_earlier_stage),
@@ -21,7 +20,7 @@ pub fn undone(incident: &Incident, spec: &Backup, has_earlier_stage: bool) -> Op
 }
 
 /// Names the schedules that write to the original storage again.
-fn schedule_effect(incident: &Incident, spec: &Backup) -> Option<String> {
+fn schedule_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let is_original_storage = |storage: &String| incident.has_moved() && incident.from.storages.contains(storage);
     let reverted: Vec<_> = spec.schedules.iter().filter(|schedule| is_original_storage(&schedule.storage)).collect();
     let names: Vec<&str> = reverted.iter().map(|schedule| schedule.name.as_str()).collect();
@@ -30,9 +29,9 @@ fn schedule_effect(incident: &Incident, spec: &Backup) -> Option<String> {
 }
 
 /// Disabled PITR is only blamed on the revert if an earlier stage remains. Otherwise a user turned it off.
-fn pitr_effect(incident: &Incident, spec: &Backup, has_earlier_stage: bool) -> Option<String> {
+fn pitr_effect(incident: &Incident, spec: &BackupSpec, has_earlier_stage: bool) -> Option<String> {
     let was_on = incident.pitr.was_enabled && (incident.has_moved() || incident.action == Action::Rotate);
-    match spec.pitr_on().filter(|_| was_on) {
+    match spec.active_pitr_storage().filter(|_| was_on) {
         None if was_on && has_earlier_stage && incident.stage == Stage::Resume => {
             Some("point-in-time recovery is off, so nothing after the last full backup can be restored".to_owned())
         }
@@ -50,7 +49,7 @@ fn pitr_effect(incident: &Incident, spec: &Backup, has_earlier_stage: bool) -> O
 }
 
 /// Names a storage that uses its old Secret again.
-fn credentials_effect(incident: &Incident, spec: &Backup) -> Option<String> {
+fn credentials_effect(incident: &Incident, spec: &BackupSpec) -> Option<String> {
     let new_secret = Some(&incident.to.target).filter(|name| incident.has_new_keys() && !name.is_empty())?;
     let mut rotated = incident.from.storages.iter().filter_map(|name| spec.storages.get(name));
     let old = rotated.find(|storage| storage.credentials_secret() != Some(new_secret.as_str()))?;
@@ -77,7 +76,11 @@ mod tests {
         let schedules =
             ["daily", "weekly"].map(|name| json!({"name": name, "schedule": "0 0 * * *", "storageName": storage}));
         let spec = json!({"schedule": schedules, "pitr": pitr, "storages": {"minio-a": keys, "new": {"type": "s3"}}});
-        undone(&serde_json::from_value(incident).unwrap(), &Backup::read(&spec).unwrap(), true)
+        describe_revert_effects(
+            &serde_json::from_value(incident).unwrap(),
+            &BackupSpec::from_value(&spec).unwrap(),
+            true,
+        )
     }
 
     #[test]

@@ -2,8 +2,7 @@
 
 /// Whether a commit contains the change that is being verified.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ContainsChange
-pub enum Carries {
+pub enum ContainsChange {
     /// It is the change itself, its merge, or a later commit that did not revert it.
     Yes,
     No,

@@ -3,18 +3,16 @@
 //! Secrets are only read on request, and their values never reach this module. A successful backup also passes the check.
 
 use super::verdict::{Check, CheckName};
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::shell::kubectl_command;
 use crate::suggestion::{Hint, SuggestedCommand};
 
 /// The keys that the operator reads (docs/operator.md 8).
-// RENAME: REQUIRED_SECRET_KEYS
-pub const KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
+pub const REQUIRED_SECRET_KEYS: [&str; 2] = ["AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"];
 
 /// A Secret that a storage refers to.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: ObservedSecret
-pub struct SecretSeen {
+pub struct ObservedSecret {
     /// `namespace/name`.
     pub name: String,
     pub state: SecretState,
@@ -23,21 +21,17 @@ pub struct SecretSeen {
 #[derive(Debug, Clone, PartialEq)]
 pub enum SecretState {
     /// The user did not allow reading Secrets.
-    // RENAME: NotChecked
-    NotAsked,
+    NotChecked,
     Absent,
-    Unread(Trouble),
+    Unread(RequestError),
     /// The Secret exists. Only its metadata was read.
-    // RENAME: Exists
-    There,
+    Exists,
     /// The Secret was read in full. Lists the required keys that are missing or empty, which may be none.
-    // RENAME: MissingKeys
-    Lacks(Vec<String>),
+    MissingKeys(Vec<String>),
 }
 
 /// Runs the check. Returns `None` if there are no Secrets. `successful_backup` names a backup that used them.
-// RENAME: check_secrets
-pub fn secret(secrets: &[SecretSeen], successful_backup: Option<&str>) -> Option<Check> {
+pub fn check_secrets(secrets: &[ObservedSecret], successful_backup: Option<&str>) -> Option<Check> {
     if secrets.is_empty() {
         return None;
     }
@@ -46,18 +40,18 @@ pub fn secret(secrets: &[SecretSeen], successful_backup: Option<&str>) -> Option
     }
 
     let names = secrets.iter().map(|secret| format!("`{}`", secret.name)).collect::<Vec<_>>().join(", ");
-    if secrets.iter().any(|secret| matches!(secret.state, SecretState::NotAsked | SecretState::Unread(_))) {
+    if secrets.iter().any(|secret| matches!(secret.state, SecretState::NotChecked | SecretState::Unread(_))) {
         return Some(check_unread(secrets, &names, successful_backup));
     }
 
-    let were_keys_checked = secrets.iter().all(|secret| matches!(secret.state, SecretState::Lacks(_)));
+    let were_keys_checked = secrets.iter().all(|secret| matches!(secret.state, SecretState::MissingKeys(_)));
     let detail = if were_keys_checked { " with every key" } else { "" };
     let verb = if secrets.len() == 1 { "is" } else { "are" };
     Some(Check::passed(CheckName::Secret, format!("{names} {verb} there{detail}")))
 }
 
 /// Reports the first missing Secret, or else the first one that lacks a key.
-fn find_failure(secrets: &[SecretSeen]) -> Option<Check> {
+fn find_failure(secrets: &[ObservedSecret]) -> Option<Check> {
     let failed = |name: &str, problem: &str| {
         Check::failed(CheckName::Secret, format!("Secret `{name}` {problem}")).optional_hint(show_sources_command(name))
     };
@@ -66,7 +60,7 @@ fn find_failure(secrets: &[SecretSeen]) -> Option<Check> {
         return Some(failed(&secret.name, "does not exist, so pods that need it do not start"));
     }
     for secret in secrets {
-        if let SecretState::Lacks(keys) = &secret.state
+        if let SecretState::MissingKeys(keys) = &secret.state
             && !keys.is_empty()
         {
             return Some(failed(&secret.name, &format!("lacks `{}`", keys.join("`, `"))));
@@ -76,7 +70,7 @@ fn find_failure(secrets: &[SecretSeen]) -> Option<Check> {
 }
 
 /// Handles Secrets of which at least one was not read. Only a successful backup can pass the check then.
-fn check_unread(secrets: &[SecretSeen], names: &str, successful_backup: Option<&str>) -> Check {
+fn check_unread(secrets: &[ObservedSecret], names: &str, successful_backup: Option<&str>) -> Check {
     if let Some(backup) = successful_backup {
         return Check::passed(CheckName::Secret, format!("backup `{backup}` succeeded with {names}"));
     }
@@ -97,41 +91,45 @@ fn show_sources_command(qualified_name: &str) -> Option<SuggestedCommand> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::live::Reason;
+    use crate::model::live::ErrorReason;
     use crate::verify::Outcome;
 
     fn run_check(states: [SecretState; 2], proven: Option<&str>) -> (Outcome, String) {
         let names = ["pxc/keys", "pxc/ca"];
-        let observed = names.into_iter().zip(states).map(|(name, state)| SecretSeen { name: name.to_owned(), state });
-        let check = secret(&observed.collect::<Vec<_>>(), proven).unwrap();
-        (check.outcome, check.fact)
+        let observed =
+            names.into_iter().zip(states).map(|(name, state)| ObservedSecret { name: name.to_owned(), state });
+        let check = check_secrets(&observed.collect::<Vec<_>>(), proven).unwrap();
+        (check.outcome, check.message)
     }
 
     #[test]
     fn unread_secrets_pass_only_after_a_successful_backup() {
-        use SecretState::{Absent, Lacks, NotAsked, There};
+        use SecretState::{Absent, Exists, MissingKeys, NotChecked};
         let unchecked = "not checked: `pxc/keys`, `pxc/ca`".to_owned();
-        assert_eq!(run_check([NotAsked, NotAsked], None), (Outcome::CannotTell, unchecked));
+        assert_eq!(run_check([NotChecked, NotChecked], None), (Outcome::CannotTell, unchecked));
         let proven = "backup `b1` succeeded with `pxc/keys`, `pxc/ca`".to_owned();
-        assert_eq!(run_check([NotAsked, NotAsked], Some("b1")), (Outcome::Passed, proven));
+        assert_eq!(run_check([NotChecked, NotChecked], Some("b1")), (Outcome::Passed, proven));
         let absent = "Secret `pxc/ca` does not exist, so pods that need it do not start".to_owned();
-        assert_eq!(run_check([There, Absent], Some("b1")), (Outcome::Failed, absent));
+        assert_eq!(run_check([Exists, Absent], Some("b1")), (Outcome::Failed, absent));
         let lacks = "Secret `pxc/keys` lacks `AWS_SECRET_ACCESS_KEY`".to_owned();
-        assert_eq!(run_check([Lacks(vec![KEYS[1].to_owned()]), There], None), (Outcome::Failed, lacks));
-        assert_eq!(run_check([There, There], None), (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned()));
+        assert_eq!(
+            run_check([MissingKeys(vec![REQUIRED_SECRET_KEYS[1].to_owned()]), Exists], None),
+            (Outcome::Failed, lacks)
+        );
+        assert_eq!(run_check([Exists, Exists], None), (Outcome::Passed, "`pxc/keys`, `pxc/ca` are there".to_owned()));
         let complete = "`pxc/keys`, `pxc/ca` are there with every key".to_owned();
-        assert_eq!(run_check([Lacks(Vec::new()), Lacks(Vec::new())], None), (Outcome::Passed, complete));
-        assert_eq!(secret(&[], None), None);
+        assert_eq!(run_check([MissingKeys(Vec::new()), MissingKeys(Vec::new())], None), (Outcome::Passed, complete));
+        assert_eq!(check_secrets(&[], None), None);
     }
 
     #[test]
     fn names_the_missing_permission() {
-        let error = Trouble::new(Reason::Forbidden, "user `ci` may not `get` `secrets` in namespace `pxc`")
+        let error = RequestError::new(ErrorReason::Forbidden, "user `ci` may not `get` `secrets` in namespace `pxc`")
             .hint("grant verb `get` on `secrets` in namespace `pxc`");
-        let observed = SecretSeen { name: "pxc/keys".to_owned(), state: SecretState::Unread(error) };
-        let check = secret(&[observed], None).unwrap();
+        let observed = ObservedSecret { name: "pxc/keys".to_owned(), state: SecretState::Unread(error) };
+        let check = check_secrets(&[observed], None).unwrap();
         let message = "Secret `pxc/keys` was not read: user `ci` may not `get` `secrets` in namespace `pxc`";
-        assert_eq!((check.outcome, check.fact.as_str()), (Outcome::CannotTell, message));
+        assert_eq!((check.outcome, check.message.as_str()), (Outcome::CannotTell, message));
         assert_eq!(check.hint_text().as_deref(), Some("grant verb `get` on `secrets` in namespace `pxc`"));
     }
 }

@@ -12,20 +12,17 @@ const MUST_PASS: [CheckName; 5] =
 
 /// A check that blocks the next stage.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: BlockingCheck
-pub enum MissingCheck {
+pub enum BlockingCheck {
     /// The verdict does not include this check.
     Missing(CheckName),
-    // RENAME: NotPassed
-    Says(CheckName, Outcome),
+    NotPassed(CheckName, Outcome),
 }
 
 /// Returns the first check that blocks the next stage, if any.
-// RENAME: find_blocking_check
-pub fn missing_for_resume(checks: &[(CheckName, Outcome)]) -> Option<MissingCheck> {
+pub fn find_blocking_check(checks: &[(CheckName, Outcome)]) -> Option<BlockingCheck> {
     for &(name, outcome) in checks {
         if matches!(outcome, Outcome::Failed | Outcome::Waiting) {
-            return Some(MissingCheck::Says(name, outcome));
+            return Some(BlockingCheck::NotPassed(name, outcome));
         }
     }
 
@@ -33,23 +30,22 @@ pub fn missing_for_resume(checks: &[(CheckName, Outcome)]) -> Option<MissingChec
     for name in MUST_PASS {
         match outcome_of(name) {
             Some(Outcome::Passed) => {}
-            Some(outcome) => return Some(MissingCheck::Says(name, outcome)),
-            None => return Some(MissingCheck::Missing(name)),
+            Some(outcome) => return Some(BlockingCheck::NotPassed(name, outcome)),
+            None => return Some(BlockingCheck::Missing(name)),
         }
     }
 
     // `Applied` may be inconclusive, but it must have run.
     match outcome_of(CheckName::Applied) {
         Some(_) => None,
-        None => Some(MissingCheck::Missing(CheckName::Applied)),
+        None => Some(BlockingCheck::Missing(CheckName::Applied)),
     }
 }
 
 impl Verdict {
-    // RENAME: allows_next_stage
-    pub fn is_enough(&self) -> bool {
+    pub fn allows_next_stage(&self) -> bool {
         let checks: Vec<(CheckName, Outcome)> = self.checks.iter().map(|check| (check.name, check.outcome)).collect();
-        missing_for_resume(&checks).is_none()
+        find_blocking_check(&checks).is_none()
     }
 }
 
@@ -62,9 +58,9 @@ mod tests {
     const ALL: [CheckName; 10] = [Merged, Applied, Intended, Observed, Secret, Lock, Collector, Backup, Place, Objects];
 
     /// Returns the blocking check if `name` has `outcome` and all other checks passed.
-    fn blocker_if(name: CheckName, outcome: Outcome) -> Option<MissingCheck> {
+    fn blocker_if(name: CheckName, outcome: Outcome) -> Option<BlockingCheck> {
         let with_outcome = |other: &CheckName| (*other, if *other == name { outcome } else { Passed });
-        missing_for_resume(&ALL.iter().map(with_outcome).collect::<Vec<_>>())
+        find_blocking_check(&ALL.iter().map(with_outcome).collect::<Vec<_>>())
     }
 
     #[test]
@@ -72,15 +68,15 @@ mod tests {
         for name in ALL {
             assert_eq!(blocker_if(name, Passed), None);
             for outcome in [Waiting, Failed] {
-                assert_eq!(blocker_if(name, outcome), Some(MissingCheck::Says(name, outcome)));
+                assert_eq!(blocker_if(name, outcome), Some(BlockingCheck::NotPassed(name, outcome)));
             }
-            let expected = MUST_PASS.contains(&name).then_some(MissingCheck::Says(name, CannotTell));
+            let expected = MUST_PASS.contains(&name).then_some(BlockingCheck::NotPassed(name, CannotTell));
             assert_eq!(blocker_if(name, CannotTell), expected, "{}", name.as_str());
             let rest: Vec<_> = ALL.iter().filter(|other| **other != name).map(|other| (*other, Passed)).collect();
             let is_needed = MUST_PASS.contains(&name) || name == Applied;
             assert_eq!(
-                missing_for_resume(&rest),
-                is_needed.then_some(MissingCheck::Missing(name)),
+                find_blocking_check(&rest),
+                is_needed.then_some(BlockingCheck::Missing(name)),
                 "{}",
                 name.as_str()
             );

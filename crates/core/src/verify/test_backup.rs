@@ -6,11 +6,11 @@
 
 use serde_json::{Value, json};
 
-use super::proof::Proof;
+use super::proof::ProofCriteria;
 use crate::model::incident::Stage;
 use crate::model::object::{ObjectId, PXC_GROUP};
 use crate::model::observed::{BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL};
-use crate::model::version::{Quirk, Rules};
+use crate::model::version::{Quirk, VersionRules};
 
 const KIND: &str = "PerconaXtraDBClusterBackup";
 const STAGE_LABEL: &str = "leeward/stage";
@@ -25,73 +25,68 @@ const ACTIVE_DEADLINE_SECONDS: u64 = 14_400;
 
 /// The settings for the test backups of one stage and cluster.
 #[derive(Debug, Clone, Copy)]
-// RENAME: TestBackup
-pub struct Attempt<'a> {
+pub struct TestBackup<'a> {
     pub stage: Stage,
     pub namespace: &'a str,
-    // RENAME: criteria
-    pub proof: Proof<'a>,
+    pub criteria: ProofCriteria<'a>,
     /// The storage that a new backup goes to.
     pub storage: &'a str,
     /// The behaviour of the cluster's operator version.
-    pub rules: Rules,
+    pub rules: VersionRules,
 }
 
 /// The backup to follow or create, by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: BackupChoice
-pub enum Choice {
+pub enum BackupChoice {
     Follow(String),
     /// `earlier` still tests an earlier version of the change. Create `next` after it has finished.
     Await {
         earlier: String,
         next: String,
     },
-    // RENAME: Create
-    Make(String),
+    Create(String),
     /// No suitable backup exists, and creating one is not allowed.
     None,
 }
 
 /// Whether a test backup may be created (`--test-backup`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: BackupCreation
-pub enum Making {
-    // RENAME: Allowed
-    Asked,
-    // RENAME: NotAllowed
-    NotAsked,
+pub enum BackupCreation {
+    Allowed,
+    NotAllowed,
 }
 
-impl Attempt<'_> {
+impl TestBackup<'_> {
     /// Chooses among `backups`, which must be all Backup objects of the namespace.
-    pub fn choose(&self, backups: &[Value], creation: Making) -> Choice {
+    pub fn choose(&self, backups: &[Value], creation: BackupCreation) -> BackupChoice {
         let tests = self.existing_tests(backups);
-        let current_tests: Vec<&BackupObject> = tests.iter().filter(|backup| self.proof.covers(backup)).collect();
+        let current_tests: Vec<&BackupObject> = tests.iter().filter(|backup| self.criteria.covers(backup)).collect();
         let latest = current_tests.first().copied();
         let name = |backup: &BackupObject| backup.meta.name.clone();
 
         if let Some(latest) = latest
             && self.can_prove_change(latest)
         {
-            return Choice::Follow(name(latest));
+            return BackupChoice::Follow(name(latest));
         }
         if let Some(running) = current_tests.iter().find(|backup| is_in_progress(backup)) {
-            return Choice::Follow(name(running));
+            return BackupChoice::Follow(name(running));
         }
 
-        if creation == Making::Asked {
+        if creation == BackupCreation::Allowed {
             let next = self.next_name(backups);
             return match tests.iter().find(|backup| is_in_progress(backup)) {
-                Some(earlier) => Choice::Await { earlier: name(earlier), next },
-                None => Choice::Make(next),
+                Some(earlier) => BackupChoice::Await { earlier: name(earlier), next },
+                None => BackupChoice::Create(next),
             };
         }
 
         // Report the unsuccessful test, unless it is being deleted and another backup can take its place.
         match latest {
-            Some(latest) if latest.meta.deleted.is_none() => Choice::Follow(name(latest)),
-            _ => self.best_existing_backup(backups).or(latest.map(name)).map_or(Choice::None, Choice::Follow),
+            Some(latest) if latest.meta.deleted.is_none() => BackupChoice::Follow(name(latest)),
+            _ => {
+                self.best_existing_backup(backups).or(latest.map(name)).map_or(BackupChoice::None, BackupChoice::Follow)
+            }
         }
     }
 
@@ -102,7 +97,12 @@ impl Attempt<'_> {
             .filter(|object| self.sequence_number(object).is_some() && self.has_matching_labels(object))
             .collect();
         tests.sort_by_key(|object| self.sequence_number(object));
-        tests.into_iter().rev().map(BackupObject::read).filter(|backup| self.proof.is_there(backup)).collect()
+        tests
+            .into_iter()
+            .rev()
+            .map(BackupObject::from_value)
+            .filter(|backup| self.criteria.is_on_target(backup))
+            .collect()
     }
 
     /// Returns an unused name. Other stages and clusters count too, because names are unique within a namespace.
@@ -114,7 +114,7 @@ impl Attempt<'_> {
     /// Returns whether a backup succeeded in the right location, or still may.
     fn can_prove_change(&self, backup: &BackupObject) -> bool {
         let is_unusable = backup.state == BackupState::Failed || backup.meta.deleted.is_some();
-        !is_unusable && !self.proof.is_misplaced(backup)
+        !is_unusable && !self.criteria.is_misplaced(backup)
     }
 
     /// Returns `N` if the backup is named `leeward-INCIDENT-N`.
@@ -125,14 +125,14 @@ impl Attempt<'_> {
 
     fn has_matching_labels(&self, object: &Value) -> bool {
         let labels = &object["metadata"]["labels"];
-        labels[INCIDENT_LABEL] == self.proof.incident && labels[STAGE_LABEL] == self.stage.as_str()
+        labels[INCIDENT_LABEL] == self.criteria.incident && labels[STAGE_LABEL] == self.stage.as_str()
     }
 
     /// Returns the newest backup on the new storages since the change, such as a scheduled one. Finished ones win.
     fn best_existing_backup(&self, backups: &[Value]) -> Option<String> {
-        let parsed = backups.iter().map(BackupObject::read);
-        let is_candidate = |backup: &BackupObject| backup.meta.deleted.is_none() && self.proof.covers(backup);
-        let best = parsed.filter(is_candidate).max_by_key(|backup| (backup.state.is_over(), backup.meta.created));
+        let parsed = backups.iter().map(BackupObject::from_value);
+        let is_candidate = |backup: &BackupObject| backup.meta.deleted.is_none() && self.criteria.covers(backup);
+        let best = parsed.filter(is_candidate).max_by_key(|backup| (backup.state.is_finished(), backup.meta.created));
         best.map(|backup| backup.meta.name)
     }
 
@@ -142,16 +142,15 @@ impl Attempt<'_> {
 
     fn name_prefix(&self) -> String {
         // Old operators truncate Job names. If that cut off the number, two backups would share one Job.
-        let shortened = self.proof.incident.get(..18).filter(|_| self.rules.has(Quirk::CutsJobNames));
-        format!("leeward-{}-", shortened.unwrap_or(self.proof.incident))
+        let shortened = self.criteria.incident.get(..18).filter(|_| self.rules.has(Quirk::CutsJobNames));
+        format!("leeward-{}-", shortened.unwrap_or(self.criteria.incident))
     }
 
     /// Returns the id and manifest of a test backup.
     ///
     /// It has no finalizer, so deleting it keeps the data. Its annotations stop Flux and Argo CD from pruning it.
-    // RENAME: manifest
-    pub fn object(&self, name: &str) -> (ObjectId, Value) {
-        let mut spec = json!({"pxcCluster": self.proof.cluster, "storageName": self.storage});
+    pub fn manifest(&self, name: &str) -> (ObjectId, Value) {
+        let mut spec = json!({"pxcCluster": self.criteria.cluster, "storageName": self.storage});
         let deadlines = [
             ("startingDeadlineSeconds", STARTING_DEADLINE_SECONDS),
             ("suspendedDeadlineSeconds", SUSPENDED_DEADLINE_SECONDS),
@@ -169,9 +168,9 @@ impl Attempt<'_> {
                 "name": name,
                 "namespace": self.namespace,
                 "labels": {
-                    INCIDENT_LABEL: self.proof.incident,
+                    INCIDENT_LABEL: self.criteria.incident,
                     STAGE_LABEL: self.stage.as_str(),
-                    CHANGE_LABEL: self.proof.change,
+                    CHANGE_LABEL: self.criteria.change_digest,
                 },
                 "annotations": {
                     "argocd.argoproj.io/compare-options": "IgnoreExtraneous",
@@ -186,7 +185,7 @@ impl Attempt<'_> {
 }
 
 fn is_in_progress(backup: &BackupObject) -> bool {
-    !backup.state.is_over() && backup.meta.deleted.is_none()
+    !backup.state.is_finished() && backup.meta.deleted.is_none()
 }
 
 #[cfg(test)]

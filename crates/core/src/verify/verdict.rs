@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::suggestion::Hint;
 
 /// The checks, in the order in which they run.
@@ -73,8 +73,7 @@ pub struct Check {
     pub outcome: Outcome,
     /// The observation that led to the outcome.
     #[serde(rename = "fact")]
-    // RENAME: message
-    pub fact: String,
+    pub message: String,
     /// A command, flag or field that fixes the problem or makes the check conclusive.
     pub hint: Option<Hint>,
 }
@@ -86,24 +85,27 @@ impl Check {
     }
 
     pub fn passed(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Passed, fact: message.into(), hint: None }
+        Self { name, outcome: Outcome::Passed, message: message.into(), hint: None }
     }
 
     pub fn failed(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Failed, fact: message.into(), hint: None }
+        Self { name, outcome: Outcome::Failed, message: message.into(), hint: None }
     }
 
     pub fn waiting(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::Waiting, fact: message.into(), hint: None }
+        Self { name, outcome: Outcome::Waiting, message: message.into(), hint: None }
     }
 
     pub fn cannot_tell(name: CheckName, message: impl Into<String>) -> Self {
-        Self { name, outcome: Outcome::CannotTell, fact: message.into(), hint: None }
+        Self { name, outcome: Outcome::CannotTell, message: message.into(), hint: None }
     }
 
     /// Returns an inconclusive check for a failed read of `subject`.
-    pub fn unread(name: CheckName, subject: &str, error: &Trouble) -> Self {
-        Self { hint: error.hint.clone(), ..Self::cannot_tell(name, format!("{subject} was not read: {}", error.fact)) }
+    pub fn unread(name: CheckName, subject: &str, error: &RequestError) -> Self {
+        Self {
+            hint: error.hint.clone(),
+            ..Self::cannot_tell(name, format!("{subject} was not read: {}", error.message))
+        }
     }
 
     #[must_use]
@@ -138,8 +140,7 @@ impl Verdict {
     }
 
     /// Returns whether no check so far has failed or is waiting.
-    // RENAME: can_continue
-    pub fn goes_on(&self) -> bool {
+    pub fn can_continue(&self) -> bool {
         self.outcome() <= Outcome::CannotTell
     }
 

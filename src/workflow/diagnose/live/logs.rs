@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 
 use super::super::bundle::BundleWriter;
 use super::super::log_sink::LogSink;
-use crate::diagnose::{Log, Observed, OperatorLines, Role, Spoken, Unseen};
-use crate::kubernetes::{Cluster, LogRequest, Run};
-use crate::model::live::{Reason, Trouble};
+use crate::diagnose::{ContainerLogId, FailedRead, Log, Observed, OperatorLogFilter, PodRole};
+use crate::kubernetes::{ContainerInstance, KubeClient, LogRequest};
+use crate::model::live::{ErrorReason, RequestError};
 
 /// Only this many of the newest logs are read.
 const MAX_LOGS: usize = 60;
@@ -20,7 +20,7 @@ const MAX_LINE_BYTES: usize = 1 << 20;
 struct LogStream {
     sink: LogSink,
     /// Selects the lines about this cluster from the operator's log, which covers all clusters.
-    line_filter: Option<OperatorLines>,
+    line_filter: Option<OperatorLogFilter>,
     partial_line: Vec<u8>,
     received_bytes: usize,
 }
@@ -32,7 +32,7 @@ impl LogStream {
         self.partial_line.extend_from_slice(block);
         while let Some(end) = self.partial_line.iter().position(|byte| *byte == b'\n') {
             let line: Vec<u8> = self.partial_line.drain(..=end).collect();
-            if line_filter.concerns(&String::from_utf8_lossy(&line)) {
+            if line_filter.matches(&String::from_utf8_lossy(&line)) {
                 self.sink.feed(&line);
             }
         }
@@ -44,11 +44,11 @@ impl LogStream {
 
 /// Returns the scanned logs and the gaps in them. Fails only if the bundle cannot be written.
 pub(super) fn read(
-    client: &Cluster,
+    client: &KubeClient,
     observed: &Observed,
     mut bundle: Option<&mut BundleWriter>,
-) -> anyhow::Result<(Vec<Log>, Vec<Unseen>)> {
-    let mut origins = observed.logs_wanted();
+) -> anyhow::Result<(Vec<Log>, Vec<FailedRead>)> {
+    let mut origins = observed.logs_to_read();
     let dropped = origins.len().saturating_sub(MAX_LOGS);
     origins.drain(..dropped);
     let requests: Vec<LogRequest> = origins.iter().map(log_request).collect();
@@ -56,55 +56,55 @@ pub(super) fn read(
     for origin in &origins {
         let name = origin.name();
         let file = bundle.as_mut().map(|bundle| bundle.add_log(&name, Some(origin))).transpose()?;
-        let sink = LogSink::new(&name, observed.about(origin), file);
-        let line_filter = (origin.role == Role::Operator).then(|| OperatorLines::of(observed));
+        let sink = LogSink::new(&name, observed.log_context(origin), file);
+        let line_filter = (origin.role == PodRole::Operator).then(|| OperatorLogFilter::new(observed));
         streams.push(LogStream { sink, line_filter, partial_line: Vec::new(), received_bytes: 0 });
     }
-    let results = client.logs(&requests, &mut |index, block| streams[index].feed(block));
+    let results = client.stream_logs(&requests, &mut |index, block| streams[index].feed(block));
 
     let mut logs = Vec::new();
     let mut failures = Vec::new();
     for ((origin, stream), result) in origins.iter().zip(streams).zip(results) {
         if let Err(error) = result {
             let part = if stream.received_bytes > 0 { "the rest of the log of" } else { "the log of" };
-            failures.push(Unseen { what: format!("{part} {}", origin.name()), trouble: error });
+            failures.push(FailedRead { what: format!("{part} {}", origin.name()), trouble: error });
         }
         logs.push(stream.sink.finish()?);
     }
 
     let mut gaps = merge_by_error(failures);
     if dropped > 0 {
-        gaps.push(Unseen {
+        gaps.push(FailedRead {
             what: format!("the logs of {dropped} older pods"),
-            trouble: Trouble::new(Reason::NotAsked, format!("no more than {MAX_LOGS} logs are read")),
+            trouble: RequestError::new(ErrorReason::NotAsked, format!("no more than {MAX_LOGS} logs are read")),
         });
     }
     for log in logs.iter().filter(|log| log.lines >= MAX_LINES) {
-        gaps.push(Unseen {
+        gaps.push(FailedRead {
             what: format!("the start of the log of {}", log.name),
-            trouble: Trouble::new(Reason::NotAsked, format!("the last {MAX_LINES} lines of a log are read")),
+            trouble: RequestError::new(ErrorReason::NotAsked, format!("the last {MAX_LINES} lines of a log are read")),
         });
     }
     Ok((logs, gaps))
 }
 
 /// Requests the end of a container's log.
-fn log_request(origin: &Spoken) -> LogRequest {
+fn log_request(origin: &ContainerLogId) -> LogRequest {
     LogRequest {
         namespace: origin.namespace.clone(),
         pod: origin.pod.clone(),
         container: origin.container.clone(),
-        run: if origin.is_previous { Run::Previous } else { Run::Current },
+        instance: if origin.is_previous { ContainerInstance::Previous } else { ContainerInstance::Current },
         tail_lines: Some(MAX_LINES),
         limit_bytes: usize::MAX,
     }
 }
 
 /// Merges the logs that failed with the same error into one entry.
-fn merge_by_error(failures: Vec<Unseen>) -> Vec<Unseen> {
-    let mut groups: BTreeMap<(String, Reason), Vec<Unseen>> = BTreeMap::new();
+fn merge_by_error(failures: Vec<FailedRead>) -> Vec<FailedRead> {
+    let mut groups: BTreeMap<(String, ErrorReason), Vec<FailedRead>> = BTreeMap::new();
     for failure in failures {
-        groups.entry((failure.trouble.fact.clone(), failure.trouble.reason)).or_default().push(failure);
+        groups.entry((failure.trouble.message.clone(), failure.trouble.reason)).or_default().push(failure);
     }
 
     let mut merged = Vec::new();

@@ -11,12 +11,12 @@ use jiff::Timestamp;
 use super::bundle::BundleWriter;
 use super::probe::StorageSecrets;
 use super::{DiagnoseRequest, DiagnosisSubject};
-use crate::diagnose::{Log, Observed, Snapshot};
-use crate::kubernetes::Access;
-use crate::workflow::live_cluster::{LiveCluster, Selector};
+use crate::diagnose::{ClusterSnapshot, Log, Observed};
+use crate::kubernetes::KubeOptions;
+use crate::workflow::live_cluster::{ClusterSelector, LiveCluster};
 
 pub(super) struct LiveEvidence {
-    pub(super) snapshot: Snapshot,
+    pub(super) snapshot: ClusterSnapshot,
     /// The logs, oldest first.
     pub(super) logs: Vec<Log>,
     /// Empty unless the request allows reading Secrets.
@@ -28,12 +28,12 @@ pub(super) struct LiveEvidence {
 /// Reads the subject's cluster, and copies its logs into the bundle if there is one.
 pub(super) fn collect(
     request: &DiagnoseRequest,
-    access: &Access,
+    access: &KubeOptions,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
     bundle: Option<&mut BundleWriter>,
 ) -> anyhow::Result<LiveEvidence> {
-    let selector = Selector {
+    let selector = ClusterSelector {
         repo: &request.repository.path,
         base: request.repository.base.as_deref(),
         names: &subject.clusters,
@@ -45,12 +45,12 @@ pub(super) fn collect(
     }
 
     let LiveCluster { client, namespace, name, identity_note, .. } = live;
-    let empty = Snapshot { at: now, server: client.describe(), namespace, name, ..Snapshot::default() };
+    let empty = ClusterSnapshot { at: now, server: client.describe(), namespace, name, ..ClusterSnapshot::default() };
     let mut snapshot = objects::read(&client, empty)?;
     snapshot.mask();
 
     // The objects determine which logs and Secrets are relevant.
-    let observed = Observed::read(&snapshot);
+    let observed = Observed::from_snapshot(&snapshot);
     let (logs, gaps) = logs::read(&client, &observed, bundle)?;
     snapshot.unseen.extend(gaps);
     let secrets = if request.reads_secrets {

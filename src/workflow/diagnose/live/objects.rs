@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::diagnose::{BACKUPS, Observed, Role, Snapshot, Unseen};
+use crate::diagnose::{BACKUPS_LABEL, ClusterSnapshot, FailedRead, Observed, PodRole};
 use crate::failure::refused;
-use crate::kubernetes::{Cluster, How, Listing, Wanted};
+use crate::kubernetes::{KubeClient, ListRequest, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
-use crate::model::live::{Absence, Reading, Reason, Trouble};
+use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
 use crate::model::object::{BACKUP_KIND, ObjectId, PXC_GROUP, PXC_KIND};
 use crate::model::observed::PodState;
 use crate::suggestion::{Hint, placeholder};
@@ -24,24 +24,24 @@ const OPERATOR_SELECTOR: &str =
 struct ListQuery {
     /// The name of the objects in reports.
     description: &'static str,
-    listing: Listing,
+    listing: ListRequest,
     /// Selects the field of the snapshot that receives the objects.
-    destination: fn(&mut Snapshot) -> &mut Vec<Value>,
+    destination: fn(&mut ClusterSnapshot) -> &mut Vec<Value>,
 }
 
 /// Fills `snapshot` with the objects of the cluster that it names. Refuses a cluster that does not exist.
-pub(super) fn read(client: &Cluster, mut snapshot: Snapshot) -> anyhow::Result<Snapshot> {
+pub(super) fn read(client: &KubeClient, mut snapshot: ClusterSnapshot) -> anyhow::Result<ClusterSnapshot> {
     let namespace = snapshot.namespace.clone();
     let name = snapshot.name.clone();
     let id = ObjectId::namespaced(PXC_GROUP, "v1", PXC_KIND, &namespace, &name);
     match read_round(client, &mut snapshot, Some(&id), initial_queries(&namespace, &name)) {
-        Some(Reading::Found(object)) => snapshot.cluster = Some(object),
-        Some(Reading::Absent(Absence::Kind)) => {
+        Some(ReadResult::Found(object)) => snapshot.cluster = Some(object),
+        Some(ReadResult::Absent(Absence::Kind)) => {
             let message = format!("{} does not know {PXC_KIND}", client.describe());
             return Err(refused(message).hint(Hint::flag("--context", placeholder("NAME"))).into());
         }
-        Some(Reading::Absent(_)) => return Err(cluster_lookup::absent(client, &namespace, &name).into()),
-        Some(Reading::Unread(error)) => snapshot.unseen.insert(0, gap("the cluster itself", error)),
+        Some(ReadResult::Absent(_)) => return Err(cluster_lookup::not_found_error(client, &namespace, &name).into()),
+        Some(ReadResult::Unread(error)) => snapshot.unseen.insert(0, gap("the cluster itself", error)),
         None => {}
     }
     read_dependent_objects(client, &mut snapshot);
@@ -50,21 +50,21 @@ pub(super) fn read(client: &Cluster, mut snapshot: Snapshot) -> anyhow::Result<S
 
 /// The labels of backup Jobs and pods depend on `crVersion`, which is not known yet, so both sets are queried.
 fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
-    let list = |group, kind, selector: &str| Listing {
-        selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
-        ..Listing::within(group, "v1", kind, namespace)
+    let list = |group, kind, selector: &str| ListRequest {
+        label_selector: Some(selector.to_owned()).filter(|selector| !selector.is_empty()),
+        ..ListRequest::in_namespace(group, "v1", kind, namespace)
     };
     let backup_selectors = [format!("percona.com/cluster={name}"), format!("type=xtrabackup,cluster={name}")];
     let collector = format!("app.kubernetes.io/component=pitr,app.kubernetes.io/instance={name}");
-    let warnings = Listing { fields: Some("type!=Normal".to_owned()), ..list("", "Event", "") };
+    let warnings = ListRequest { field_selector: Some("type!=Normal".to_owned()), ..list("", "Event", "") };
     let mut queries = vec![
         ListQuery {
-            description: BACKUPS,
+            description: BACKUPS_LABEL,
             listing: list(PXC_GROUP, BACKUP_KIND, ""),
             destination: |snapshot| &mut snapshot.backups,
         },
         ListQuery {
-            description: Role::Collector.pods(),
+            description: PodRole::Collector.pods_label(),
             listing: list("", "Pod", &collector),
             destination: |snapshot| &mut snapshot.collectors,
         },
@@ -80,7 +80,7 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
             destination: |snapshot| &mut snapshot.jobs,
         });
         queries.push(ListQuery {
-            description: Role::Backup.pods(),
+            description: PodRole::Backup.pods_label(),
             listing: pods,
             destination: |snapshot| &mut snapshot.pods,
         });
@@ -88,19 +88,19 @@ fn initial_queries(namespace: &str, name: &str) -> Vec<ListQuery> {
     queries
 }
 
-fn operator_query(listing: Listing) -> ListQuery {
-    ListQuery { description: Role::Operator.pods(), listing, destination: |snapshot| &mut snapshot.operators }
+fn operator_query(listing: ListRequest) -> ListQuery {
+    ListQuery { description: PodRole::Operator.pods_label(), listing, destination: |snapshot| &mut snapshot.operators }
 }
 
 /// Gets the object `id` and runs the queries in parallel. Records the lists, or their errors, in the snapshot.
 fn read_round(
-    client: &Cluster,
-    snapshot: &mut Snapshot,
+    client: &KubeClient,
+    snapshot: &mut ClusterSnapshot,
     id: Option<&ObjectId>,
     queries: Vec<ListQuery>,
-) -> Option<Reading> {
-    let wanted = id.map(|id| Wanted { id: id.clone(), how: How::Whole });
-    let listings: Vec<Listing> = queries.iter().map(|query| query.listing.clone()).collect();
+) -> Option<ReadResult> {
+    let wanted = id.map(|id| ReadRequest { id: id.clone(), detail: ReadDetail::Whole });
+    let listings: Vec<ListRequest> = queries.iter().map(|query| query.listing.clone()).collect();
     let (mut readings, lists) = client.read_and_list(wanted.as_slice(), &listings);
     for (query, list) in queries.into_iter().zip(lists) {
         match list {
@@ -118,11 +118,11 @@ fn read_round(
 
 /// Runs the second round: volume claims, the pods of in-cluster storages, an operator in another namespace, and the
 /// backup Lease. Each is read only if it can matter.
-fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
-    let observed = Observed::read(snapshot);
+fn read_dependent_objects(client: &KubeClient, snapshot: &mut ClusterSnapshot) {
+    let observed = Observed::from_snapshot(snapshot);
     let mut queries = Vec::new();
     if waits_for_volumes(&observed) {
-        let listing = Listing::within("", "v1", "PersistentVolumeClaim", &snapshot.namespace);
+        let listing = ListRequest::in_namespace("", "v1", "PersistentVolumeClaim", &snapshot.namespace);
         queries.push(ListQuery {
             description: "claims of volumes",
             listing,
@@ -130,7 +130,7 @@ fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
         });
     }
     for namespace in storage_namespaces(&observed) {
-        let listing = Listing::within("", "v1", "Pod", &namespace);
+        let listing = ListRequest::in_namespace("", "v1", "Pod", &namespace);
         queries.push(ListQuery {
             description: "pods of the storage",
             listing,
@@ -139,33 +139,37 @@ fn read_dependent_objects(client: &Cluster, snapshot: &mut Snapshot) {
     }
     // The operator may run in another namespace.
     let is_operator_unreadable =
-        |gap: &Unseen| gap.what == Role::Operator.pods() && gap.trouble.reason != Reason::Forbidden;
+        |gap: &FailedRead| gap.what == PodRole::Operator.pods_label() && gap.trouble.reason != ErrorReason::Forbidden;
     if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(is_operator_unreadable) {
-        snapshot.unseen.retain(|gap| gap.what != Role::Operator.pods());
+        snapshot.unseen.retain(|gap| gap.what != PodRole::Operator.pods_label());
         let selector = Some(OPERATOR_SELECTOR.to_owned());
-        queries.push(operator_query(Listing { selector, namespace: None, ..Listing::within("", "v1", "Pod", "") }));
+        queries.push(operator_query(ListRequest {
+            label_selector: selector,
+            namespace: None,
+            ..ListRequest::in_namespace("", "v1", "Pod", "")
+        }));
     }
     // Backups wait for a Lease unless they may run in parallel.
-    let uses_lease = observed.block.as_ref().is_some_and(|spec| !spec.allows_parallel());
+    let uses_lease = observed.backup_spec.as_ref().is_some_and(|spec| !spec.allows_parallel());
     let lock = format!("pxc-{}-backup-lock", observed.name);
     let lease = ObjectId::namespaced("coordination.k8s.io", "v1", "Lease", &observed.namespace, &lock);
     match read_round(client, snapshot, uses_lease.then_some(&lease), queries) {
-        Some(Reading::Found(object)) => snapshot.lease = Some(object),
-        Some(Reading::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),
-        Some(Reading::Absent(_)) | None => {}
+        Some(ReadResult::Found(object)) => snapshot.lease = Some(object),
+        Some(ReadResult::Unread(error)) => snapshot.unseen.push(gap("the lock of backups", error)),
+        Some(ReadResult::Absent(_)) | None => {}
     }
     let has_waiting_container =
-        |pod: &Value| PodState::read(pod).containers.iter().any(|container| container.waiting.is_some());
+        |pod: &Value| PodState::from_value(pod).containers.iter().any(|container| container.waiting.is_some());
     snapshot.servers.retain(has_waiting_container);
-    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(|gap| gap.what == Role::Operator.pods()) {
-        let error = Trouble::new(Reason::Absent, "no pod in the whole cluster has its labels");
-        snapshot.unseen.push(gap(Role::Operator.pods(), error.hint(diagnose_log_file())));
+    if snapshot.operators.is_empty() && !snapshot.unseen.iter().any(|gap| gap.what == PodRole::Operator.pods_label()) {
+        let error = RequestError::new(ErrorReason::Absent, "no pod in the whole cluster has its labels");
+        snapshot.unseen.push(gap(PodRole::Operator.pods_label(), error.hint(diagnose_log_file())));
     }
 }
 
 /// Returns the namespaces of the storages whose host may be a Service: `NAME`, `NAME.NAMESPACE` or `NAME.NAMESPACE.svc`.
 fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
-    let storages = observed.block.iter().flat_map(|spec| spec.storages.values());
+    let storages = observed.backup_spec.iter().flat_map(|spec| spec.storages.values());
     let namespace = |storage: &Storage| {
         let endpoint = storage.endpoint();
         let labels: Vec<&str> = endpoint.rsplit_once(':')?.0.split('.').collect();
@@ -181,15 +185,15 @@ fn storage_namespaces(observed: &Observed) -> BTreeSet<String> {
 /// Returns whether a backup may wait for a volume.
 fn waits_for_volumes(observed: &Observed) -> bool {
     let has_volumes = observed
-        .block
+        .backup_spec
         .as_ref()
         .is_some_and(|spec| spec.storages.values().any(|storage| storage.kind() == "filesystem"));
-    has_volumes || observed.pods.iter().chain(&observed.collectors).any(|pod| !pod.unscheduled.is_empty())
+    has_volumes || observed.pods.iter().chain(&observed.collectors).any(|pod| !pod.scheduling_error.is_empty())
 }
 
 /// Describes a part of the evidence that could not be read.
-fn gap(description: &str, error: Trouble) -> Unseen {
-    Unseen { what: description.to_owned(), trouble: error }
+fn gap(description: &str, error: RequestError) -> FailedRead {
+    FailedRead { what: description.to_owned(), trouble: error }
 }
 
 #[cfg(test)]

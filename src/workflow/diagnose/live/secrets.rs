@@ -7,31 +7,33 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 
 use super::super::probe::StorageSecrets;
-use crate::diagnose::{Observed, Unseen};
-use crate::kubernetes::{Cluster, How, Wanted};
+use crate::diagnose::{FailedRead, Observed};
+use crate::kubernetes::{KubeClient, ReadDetail, ReadRequest};
 use crate::model::backup::Storage;
-use crate::model::live::Reading;
+use crate::model::live::ReadResult;
 use crate::model::object::ObjectId;
-use crate::model::version::{Quirk, Rules, Version};
+use crate::model::version::{Quirk, Version, VersionRules};
 
 /// Returns the Secrets, and an entry for each one that could not be read.
-pub(super) fn read(client: &Cluster, observed: &Observed) -> (StorageSecrets, Vec<Unseen>) {
-    let storages = observed.block.iter().flat_map(|spec| spec.storages.values());
+pub(super) fn read(client: &KubeClient, observed: &Observed) -> (StorageSecrets, Vec<FailedRead>) {
+    let storages = observed.backup_spec.iter().flat_map(|spec| spec.storages.values());
     let names: BTreeSet<&str> = storages.flat_map(secret_names).collect();
     let id = |name: &str| ObjectId::namespaced("", "v1", "Secret", &observed.namespace, name);
-    let requests = names.iter().map(|name| Wanted { id: id(name), how: How::Whole });
+    let requests = names.iter().map(|name| ReadRequest { id: id(name), detail: ReadDetail::Whole });
     let version = observed.cluster.as_ref().map_or("", |cluster| cluster.cr_version.as_str());
     let mut secrets = BTreeMap::new();
     let mut gaps = Vec::new();
     for (id, reading) in client.read(&requests.collect::<Vec<_>>()) {
         match reading {
-            Reading::Found(secret) => {
+            ReadResult::Found(secret) => {
                 secrets.insert(id.name, Some(remove_ignored_token(secret, version)));
             }
-            Reading::Absent(_) => {
+            ReadResult::Absent(_) => {
                 secrets.insert(id.name, None);
             }
-            Reading::Unread(error) => gaps.push(Unseen { what: format!("Secret `{}`", id.name), trouble: error }),
+            ReadResult::Unread(error) => {
+                gaps.push(FailedRead { what: format!("Secret `{}`", id.name), trouble: error })
+            }
         }
     }
     (secrets, gaps)
@@ -40,7 +42,7 @@ pub(super) fn read(client: &Cluster, observed: &Observed) -> (StorageSecrets, Ve
 /// Removes the session token if backups do not use it. Otherwise a probe could succeed with keys that fail for backups.
 fn remove_ignored_token(mut secret: Value, cr_version: &str) -> Value {
     let Ok(version) = Version::parse(cr_version) else { return secret };
-    let uses_token = Rules::new(None, Some(version)).is_ok_and(|rules| !rules.has(Quirk::IgnoresSessionToken));
+    let uses_token = VersionRules::new(None, Some(version)).is_ok_and(|rules| !rules.has(Quirk::IgnoresSessionToken));
     if !uses_token && let Some(data) = secret["data"].as_object_mut() {
         data.remove("AWS_SESSION_TOKEN");
     }

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::model::backup::{Backup, Storage};
-use crate::s3::{Keys, Place};
+use crate::model::backup::{BackupSpec, Storage};
+use crate::s3::{S3Credentials, S3Location};
 use crate::workflow::diagnose::ProbeOptions;
 use crate::workflow::files;
 
@@ -20,24 +20,25 @@ pub(in crate::workflow::diagnose) type StorageSecrets = BTreeMap<String, Option<
 
 /// Keys that were given without the name of a storage.
 pub(super) struct DefaultKeys {
-    pub(super) file: Option<Keys>,
-    pub(super) environment: Option<Keys>,
+    pub(super) file: Option<S3Credentials>,
+    pub(super) environment: Option<S3Credentials>,
 }
 
 impl DefaultKeys {
     pub(super) fn read(options: &ProbeOptions) -> anyhow::Result<Self> {
-        let environment = files::keys_of_environment().map(|keys| Keys { is_borrowed: true, ..keys });
+        let environment =
+            files::keys_from_environment().map(|keys| S3Credentials { is_from_environment: true, ..keys });
         Ok(Self { file: read_credentials_file(options, None)?, environment })
     }
 }
 
-fn read_credentials_file(options: &ProbeOptions, storage: Option<&str>) -> anyhow::Result<Option<Keys>> {
+fn read_credentials_file(options: &ProbeOptions, storage: Option<&str>) -> anyhow::Result<Option<S3Credentials>> {
     let file = options.credentials.iter().find(|file| file.storage.as_deref() == storage);
-    file.map(|file| files::keys(&file.path)).transpose()
+    file.map(|file| files::read_keys(&file.path)).transpose()
 }
 
 pub(super) enum KeyChoice {
-    Found(Keys),
+    Found(S3Credentials),
     /// The storage is probed without keys, for this reason.
     Anonymous(&'static str),
     /// The storage's Secret is missing or incomplete. The message is worded like the event of a pod that needs it.
@@ -48,12 +49,12 @@ pub(super) struct KeySources<'a> {
     pub(super) options: &'a ProbeOptions,
     pub(super) secrets: &'a StorageSecrets,
     pub(super) defaults: DefaultKeys,
-    pub(super) spec: &'a Backup,
+    pub(super) spec: &'a BackupSpec,
     pub(super) failing_storage: Option<&'a str>,
 }
 
 impl KeySources<'_> {
-    pub(super) fn choose(&self, storage: &Storage, location: &Place) -> anyhow::Result<KeyChoice> {
+    pub(super) fn choose(&self, storage: &Storage, location: &S3Location) -> anyhow::Result<KeyChoice> {
         if let Some(keys) = read_credentials_file(self.options, Some(&storage.name))? {
             return Ok(KeyChoice::Found(keys));
         }
@@ -67,7 +68,7 @@ impl KeySources<'_> {
             && let Some(secret) = self.secrets.get(name)
         {
             let keys = match secret {
-                Some(secret) => Keys::of_secret(secret, format!("Secret `{name}`")),
+                Some(secret) => S3Credentials::from_secret(secret, format!("Secret `{name}`")),
                 None => Err(format!("secret \"{name}\": not found")),
             };
             return Ok(keys.map_or_else(KeyChoice::BrokenSecret, KeyChoice::Found));
@@ -75,7 +76,7 @@ impl KeySources<'_> {
 
         Ok(match self.defaults.environment.as_ref().filter(|_| defaults_apply) {
             // The token could be intercepted, and the user has not chosen this endpoint.
-            Some(keys) if keys.token.is_some() && !location.is_encrypted() => KeyChoice::Anonymous(TOKEN_NEEDS_TLS),
+            Some(keys) if keys.token.is_some() && !location.uses_tls() => KeyChoice::Anonymous(TOKEN_NEEDS_TLS),
             Some(keys) => KeyChoice::Found(keys.clone()),
             None => KeyChoice::Anonymous(NO_KEY),
         })
@@ -104,17 +105,17 @@ mod tests {
 
     /// Returns the origin of the chosen keys, or the problem with the Secret `keys`. The environment always has keys.
     fn chosen_origin(file_origin: Option<&str>, secrets: &StorageSecrets) -> Result<String, String> {
-        let keys_from = |origin: &str| Keys::named(|_| Some("sesame".to_owned()), origin);
+        let keys_from = |origin: &str| S3Credentials::from_variables(|_| Some("sesame".to_owned()), origin);
         let defaults =
             DefaultKeys { file: file_origin.and_then(keys_from), environment: keys_from("of the environment") };
         let s3 = json!({"bucket": "b", "endpointUrl": "https://minio", "credentialsSecret": "keys"});
-        let spec = Backup::read(&json!({"storages": {"a": {"type": "s3", "s3": s3}}})).unwrap();
+        let spec = BackupSpec::from_value(&json!({"storages": {"a": {"type": "s3", "s3": s3}}})).unwrap();
         let sources =
             KeySources { options: &ProbeOptions::default(), secrets, defaults, spec: &spec, failing_storage: None };
 
         let storage = &spec.storages["a"];
-        match sources.choose(storage, &Place::of(storage).unwrap()).unwrap() {
-            KeyChoice::Found(keys) => Ok(keys.from),
+        match sources.choose(storage, &S3Location::from_storage(storage).unwrap()).unwrap() {
+            KeyChoice::Found(keys) => Ok(keys.origin),
             KeyChoice::BrokenSecret(message) => Err(message),
             KeyChoice::Anonymous(reason) => panic!("{reason}"),
         }

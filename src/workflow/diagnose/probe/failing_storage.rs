@@ -2,13 +2,13 @@
 
 use std::cmp::Reverse;
 
-use crate::diagnose::{Evidence, Log, PROBE, Side, diagnose, lines_of_trouble, probed_log};
-use crate::model::backup::{Backup, Storage};
+use crate::diagnose::{Evidence, Log, PROBE_LOG_NAME, Side, diagnose, error_lines, scan_probe};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::probe::ProbeLog;
 
 /// Returns the storage whose endpoint the error lines mention. If several match, the bucket has to single one out.
-pub(super) fn from_logs(spec: &Backup, logs: &[Log]) -> Option<String> {
-    let lines = lines_of_trouble(logs)?;
+pub(super) fn from_logs(spec: &BackupSpec, logs: &[Log]) -> Option<String> {
+    let lines = error_lines(logs)?;
     let mut candidates: Vec<&Storage> = spec.storages.values().filter(|storage| storage.kind() == "s3").collect();
     candidates.retain(|storage| lines.iter().any(|(_, endpoint)| endpoint.as_ref() == Some(&storage.endpoint())));
 
@@ -26,7 +26,7 @@ pub(super) fn from_logs(spec: &Backup, logs: &[Log]) -> Option<String> {
 }
 
 /// Returns the storage with the most schedules among those whose probe failed. `probes` has a log for each name.
-pub(super) fn from_probes(spec: &Backup, probes: &[(&str, ProbeLog)]) -> Option<String> {
+pub(super) fn from_probes(spec: &BackupSpec, probes: &[(&str, ProbeLog)]) -> Option<String> {
     probes
         .iter()
         .filter(|(_, log)| shows_failure(log))
@@ -35,6 +35,6 @@ pub(super) fn from_probes(spec: &Backup, probes: &[(&str, ProbeLog)]) -> Option<
 }
 
 fn shows_failure(log: &ProbeLog) -> bool {
-    let diagnosis = diagnose(&Evidence { logs: vec![probed_log(PROBE, log)], ..Evidence::default() });
+    let diagnosis = diagnose(&Evidence { logs: vec![scan_probe(PROBE_LOG_NAME, log)], ..Evidence::default() });
     diagnosis.leading.cause.side() != Side::None
 }

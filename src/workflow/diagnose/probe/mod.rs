@@ -10,51 +10,52 @@ use jiff::Timestamp;
 
 use super::input::LogInput;
 use super::{DiagnosisSubject, ProbeOptions};
-use crate::diagnose::{self, Log, Observed, PROBE};
-use crate::s3::{Ask, Place, Trust, probe};
-use crate::workflow::declared_clusters::Git;
-use crate::workflow::files::certificates;
+use crate::diagnose::{self, Log, Observed, PROBE_LOG_NAME};
+use crate::s3::{S3Location, StorageProbe, TlsTrust, probe};
+use crate::workflow::declared_clusters::LazyRepository;
+use crate::workflow::files::read_ca_file;
 pub(super) use credentials::StorageSecrets;
 use credentials::{DefaultKeys, NO_KEY};
 use storages::probe_storages;
 
 pub(super) fn probe_url(url: &str, options: &ProbeOptions, now: Timestamp) -> anyhow::Result<LogInput> {
-    let trust = match certificates(options.ca_file.as_deref())? {
-        _ if options.skips_tls_verification => Trust::Any,
-        Some(pem) => Trust::Bundle(pem),
-        None => Trust::Machine,
+    let trust = match read_ca_file(options.ca_file.as_deref())? {
+        _ if options.skips_tls_verification => TlsTrust::Any,
+        Some(pem) => TlsTrust::Bundle(pem),
+        None => TlsTrust::System,
     };
-    let location = Place::parse(url, &options.region, trust)?;
+    let location = S3Location::parse(url, &options.region, trust)?;
     let defaults = DefaultKeys::read(options)?;
     let keys = defaults.file.or(defaults.environment).ok_or_else(|| NO_KEY.to_owned());
-    let mut request = Ask { place: location, keys, marker: test_object_name(options)?, as_target: options.as_target };
+    let mut request =
+        StorageProbe { location, keys, test_object: test_object_name(options)?, is_new_target: options.as_target };
 
-    let send = |request: &Ask| probe(std::slice::from_ref(request), options.timeout, now).remove(0);
+    let send = |request: &StorageProbe| probe(std::slice::from_ref(request), options.timeout, now).remove(0);
     let mut log = send(&request)?;
 
     // A server may respond with the region that it expects. A new target can simply use that region.
     if let Some(region) = log.region.take()
         && options.as_target
-        && region != request.place.region
+        && region != request.location.region
     {
-        request.place.region = region;
+        request.location.region = region;
         log = send(&request)?;
     }
-    log.region = options.as_target.then_some(request.place.region);
-    Ok(LogInput::from_probe(PROBE, log))
+    log.region = options.as_target.then_some(request.location.region);
+    Ok(LogInput::from_probe(PROBE_LOG_NAME, log))
 }
 
 /// Probes the storages that Git declares for the subject's cluster.
 pub(super) fn probe_declared_cluster(
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     logs: &[Log],
     options: &ProbeOptions,
     subject: &mut DiagnosisSubject,
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
-    let declared = git.known()?;
-    let cluster = declared.one(&subject.clusters)?;
-    subject.clusters = vec![declared.shown(&cluster.id)];
+    let declared = git.declared()?;
+    let cluster = declared.select_one(&subject.clusters)?;
+    subject.clusters = vec![declared.display_name(&cluster.id)];
 
     probe_storages(&cluster.backup, &StorageSecrets::new(), logs, options, subject, now)
 }
@@ -62,7 +63,7 @@ pub(super) fn probe_declared_cluster(
 /// Probes the storages of the live cluster. If its object could not be read, probes those in Git, if there are any.
 pub(super) fn probe_live_cluster(
     observed: &Observed,
-    git: &Git<'_>,
+    git: &LazyRepository<'_>,
     secrets: &StorageSecrets,
     logs: &[Log],
     options: &ProbeOptions,
@@ -70,13 +71,15 @@ pub(super) fn probe_live_cluster(
     now: Timestamp,
 ) -> anyhow::Result<Vec<LogInput>> {
     if observed.cluster.is_none() {
-        return match git.known().ok().and_then(|declared| declared.one(&subject.clusters).ok()) {
+        return match git.declared().ok().and_then(|declared| declared.select_one(&subject.clusters).ok()) {
             Some(cluster) => probe_storages(&cluster.backup, &StorageSecrets::new(), logs, options, subject, now),
             None => Ok(Vec::new()),
         };
     }
 
-    let Some(spec) = observed.block.as_ref().filter(|spec| !spec.storages.is_empty()) else { return Ok(Vec::new()) };
+    let Some(spec) = observed.backup_spec.as_ref().filter(|spec| !spec.storages.is_empty()) else {
+        return Ok(Vec::new());
+    };
     if subject.storage.is_none() {
         subject.storage = diagnose::failing_storage(observed);
     }

@@ -4,17 +4,17 @@ use jiff::Timestamp;
 
 use super::credentials::{DefaultKeys, KeyChoice, KeySources, StorageSecrets};
 use super::{failing_storage, test_object_name};
-use crate::diagnose::{Log, lines_of_trouble, probe_of};
+use crate::diagnose::{Log, error_lines, probe_log_name};
 use crate::failure::{Failure, refused, usage};
-use crate::model::backup::{Backup, Storage};
-use crate::model::name::nearest;
+use crate::model::backup::{BackupSpec, Storage};
+use crate::model::name::closest_name;
 use crate::model::probe::{ProbeFinding, ProbeLog};
-use crate::s3::{Ask, Place, Trust, Unasked, probe};
+use crate::s3::{S3Location, StorageProbe, TlsTrust, UnsupportedStorage, probe};
 use crate::suggestion::{ArgumentValue, Hint, placeholder};
 use crate::workflow::diagnose::input::LogInput;
 use crate::workflow::diagnose::next_command::URL_PLACEHOLDER;
 use crate::workflow::diagnose::{DiagnosisSubject, ProbeOptions};
-use crate::workflow::files::{certificates, of_secret};
+use crate::workflow::files::{decode_secret_entry, read_ca_file};
 
 enum PlannedProbe {
     /// The index of the storage's request. Storages with the same location and keys share a request.
@@ -28,7 +28,7 @@ enum PlannedProbe {
 /// # Errors
 /// Refuses unknown storage names, and files without keys.
 pub(super) fn probe_storages(
-    spec: &Backup,
+    spec: &BackupSpec,
     secrets: &StorageSecrets,
     logs: &[Log],
     options: &ProbeOptions,
@@ -42,7 +42,7 @@ pub(super) fn probe_storages(
 
     let defaults = DefaultKeys::read(options)?;
     let sources = KeySources { options, secrets, defaults, spec, failing_storage: subject.storage.as_deref() };
-    let ca_pem = certificates(options.ca_file.as_deref())?;
+    let ca_pem = read_ca_file(options.ca_file.as_deref())?;
     let mut requests = Vec::new();
     let mut plans = Vec::new();
     for storage in spec.storages.values() {
@@ -55,23 +55,25 @@ pub(super) fn probe_storages(
     for (storage, plan) in plans {
         let mut log = ProbeLog::default();
         if !is_relevant(spec, storage) {
-            log.finding(ProbeFinding::UnusedStorage, "");
+            log.push_finding(ProbeFinding::UnusedStorage, "");
         }
         let result = match plan {
-            PlannedProbe::Request(index) => results[index].clone().unwrap_or_else(|failure| skipped_log(&failure.fact)),
+            PlannedProbe::Request(index) => {
+                results[index].clone().unwrap_or_else(|failure| skipped_log(&failure.message))
+            }
             PlannedProbe::Skipped(reason) => reason,
         };
-        probes.push((storage.name.as_str(), log.then(result)));
+        probes.push((storage.name.as_str(), log.followed_by(result)));
     }
 
     // If the logs blame a storage without identifying it, a storage that happens to be down now may be another one.
-    if subject.storage.is_none() && lines_of_trouble(logs).is_none() {
+    if subject.storage.is_none() && error_lines(logs).is_none() {
         subject.storage = failing_storage::from_probes(spec, &probes);
     }
-    Ok(probes.into_iter().map(|(name, log)| LogInput::from_probe(&probe_of(name), log)).collect())
+    Ok(probes.into_iter().map(|(name, log)| LogInput::from_probe(&probe_log_name(name), log)).collect())
 }
 
-fn check_storage_names(spec: &Backup, options: &ProbeOptions, subject: &DiagnosisSubject) -> Result<(), Failure> {
+fn check_storage_names(spec: &BackupSpec, options: &ProbeOptions, subject: &DiagnosisSubject) -> Result<(), Failure> {
     let names: Vec<&str> = spec.storages.keys().map(String::as_str).collect();
     if names.is_empty() {
         return Err(refused("the cluster has no storages").hint(Hint::flag("--probe", placeholder(URL_PLACEHOLDER))));
@@ -81,7 +83,7 @@ fn check_storage_names(spec: &Backup, options: &ProbeOptions, subject: &Diagnosi
         usage(format!("the cluster has no storage `{}`, only `{}`", name.escape_debug(), names.join("`, `")))
     };
     if let Some(name) = subject.storage.as_deref().filter(|name| !names.contains(name)) {
-        let suggestion = ArgumentValue::known_or(nearest(name, names.iter().copied()), "NAME");
+        let suggestion = ArgumentValue::known_or(closest_name(name, names.iter().copied()), "NAME");
         return Err(unknown_storage(name).hint(Hint::flag("--storage", suggestion)));
     }
     for name in options.credentials.iter().filter_map(|file| file.storage.as_deref()) {
@@ -97,17 +99,17 @@ fn plan_probe(
     storage: &Storage,
     sources: &KeySources<'_>,
     ca_pem: Option<&[u8]>,
-    requests: &mut Vec<Ask>,
+    requests: &mut Vec<StorageProbe>,
 ) -> anyhow::Result<PlannedProbe> {
-    let mut location = match Place::of(storage) {
+    let mut location = match S3Location::from_storage(storage) {
         Ok(location) => location,
-        Err(Unasked::Kind(kind)) => {
+        Err(UnsupportedStorage::Kind(kind)) => {
             return Ok(PlannedProbe::Skipped(skipped_log(&format!("a storage of type `{}`", kind.escape_debug()))));
         }
-        Err(Unasked::Setting(message)) => {
+        Err(UnsupportedStorage::Setting(message)) => {
             let mut log = ProbeLog::default();
-            log.finding(ProbeFinding::WrongSetting, &message);
-            return Ok(PlannedProbe::Skipped(log.then(skipped_log("its settings are wrong"))));
+            log.push_finding(ProbeFinding::WrongSetting, &message);
+            return Ok(PlannedProbe::Skipped(log.followed_by(skipped_log("its settings are wrong"))));
         }
     };
 
@@ -116,30 +118,34 @@ fn plan_probe(
         KeyChoice::Anonymous(reason) => Err(reason.to_owned()),
         KeyChoice::BrokenSecret(message) => {
             let mut log = ProbeLog::default();
-            log.line(message);
-            return Ok(PlannedProbe::Skipped(log.then(skipped_log("its Secret is wrong"))));
+            log.push_line(message);
+            return Ok(PlannedProbe::Skipped(log.followed_by(skipped_log("its Secret is wrong"))));
         }
     };
 
-    if let Trust::Unread { secret, key } = &location.trust {
+    if let TlsTrust::UnreadBundle { secret, key } = &location.trust {
         let ca_secret = sources.secrets.get(secret).and_then(Option::as_ref);
-        if let Some(pem) = ca_pem.map(<[u8]>::to_vec).or_else(|| of_secret(ca_secret?, key)) {
-            location.trust = Trust::Bundle(pem);
+        if let Some(pem) = ca_pem.map(<[u8]>::to_vec).or_else(|| decode_secret_entry(ca_secret?, key)) {
+            location.trust = TlsTrust::Bundle(pem);
         }
     }
 
     let may_write = sources.failing_storage.is_none_or(|failing| failing == storage.name);
     let marker = if may_write { test_object_name(sources.options)? } else { None };
-    Ok(PlannedProbe::Request(add_request(requests, Ask { place: location, keys, marker, as_target: false })))
+    Ok(PlannedProbe::Request(add_request(
+        requests,
+        StorageProbe { location, keys, test_object: marker, is_new_target: false },
+    )))
 }
 
 /// Adds a request and returns its index. It is merged into one with the same location and keys, which then writes if
 /// either of them does.
-fn add_request(requests: &mut Vec<Ask>, request: Ask) -> usize {
-    let key_origin = |request: &Ask| request.keys.clone().map(|keys| keys.from);
-    let is_same = |other: &Ask| other.place == request.place && key_origin(other) == key_origin(&request);
+fn add_request(requests: &mut Vec<StorageProbe>, request: StorageProbe) -> usize {
+    let key_origin = |request: &StorageProbe| request.keys.clone().map(|keys| keys.origin);
+    let is_same =
+        |other: &StorageProbe| other.location == request.location && key_origin(other) == key_origin(&request);
     if let Some(index) = requests.iter().position(is_same) {
-        requests[index].marker = requests[index].marker.take().or(request.marker);
+        requests[index].test_object = requests[index].test_object.take().or(request.test_object);
         return index;
     }
 
@@ -149,12 +155,12 @@ fn add_request(requests: &mut Vec<Ask>, request: Ask) -> usize {
 
 fn skipped_log(reason: &str) -> ProbeLog {
     let mut log = ProbeLog::default();
-    log.finding(ProbeFinding::Summary, &format!("not asked: {reason}"));
+    log.push_finding(ProbeFinding::Summary, &format!("not asked: {reason}"));
     log
 }
 
 /// An S3 storage is relevant if it is in use, or if no S3 storage is.
-fn is_relevant(spec: &Backup, storage: &Storage) -> bool {
+fn is_relevant(spec: &BackupSpec, storage: &Storage) -> bool {
     let is_used = |storage: &Storage| storage.kind() == "s3" && spec.uses(&storage.name);
     storage.kind() == "s3" && (is_used(storage) || !spec.storages.values().any(is_used))
 }

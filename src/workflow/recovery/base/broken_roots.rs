@@ -19,8 +19,8 @@ pub(crate) struct BrokenRoot {
 impl BrokenRoot {
     /// Flattens and redacts the error.
     pub(crate) fn failure(&self) -> Failure {
-        let message = redact::text(&format!("{:#}", self.error));
-        Failure { kind: kind_of(&self.error), fact: message, hint: hint_of(&self.error).cloned() }
+        let message = redact::url_credentials(&format!("{:#}", self.error));
+        Failure { kind: kind_of(&self.error), message, hint: hint_of(&self.error).cloned() }
     }
 }
 
@@ -28,7 +28,8 @@ impl BaseState<'_> {
     /// Returns a broken root that may contain the cluster: its files mention the name, or cannot be listed.
     pub(crate) fn find_broken_root(&self, cluster: &str) -> Option<&BrokenRoot> {
         let name = cluster.rsplit(['/', ':']).next().unwrap_or(cluster);
-        let has_unknown_files = |broken: &&BrokenRoot| discovery::closure(self.files, &broken.root.path).is_err();
+        let has_unknown_files =
+            |broken: &&BrokenRoot| discovery::list_build_inputs(self.files, &broken.root.path).is_err();
         let mentioning = self.broken.iter().find(|broken| self.mentions(&broken.root, &[name]));
         mentioning.or_else(|| self.broken.iter().find(has_unknown_files))
     }
@@ -41,7 +42,7 @@ impl BaseState<'_> {
                 .backup
                 .storages
                 .get(&selected_cluster.storage)?
-                .text("endpointUrl")
+                .string_field("endpointUrl")
                 .map(str::to_owned)
         });
         words.extend(endpoints);
@@ -49,7 +50,7 @@ impl BaseState<'_> {
         words.dedup();
         let words: Vec<&str> = words.iter().map(String::as_str).collect();
         let describe = |broken: &BrokenRoot| {
-            let Failure { fact: message, hint, .. } = broken.failure();
+            let Failure { message, hint, .. } = broken.failure();
             let root = &broken.root.path;
             let finding = if self.mentions(&broken.root, &words) {
                 let message = format!("`{root}` is left out, and its files name the storage that failed: {message}");
@@ -65,10 +66,10 @@ impl BaseState<'_> {
     /// Returns whether any file that a root reads contains one of `words`.
     fn mentions(&self, root: &Root, words: &[&str]) -> bool {
         let contains_any = |file: &RepoPath| {
-            let Ok(bytes) = discovery::read(self.files, file) else { return false };
+            let Ok(bytes) = discovery::read_build_input(self.files, file) else { return false };
             words.iter().any(|word| contains_word(&bytes, word))
         };
-        if let Ok(files) = discovery::closure(self.files, &root.path) {
+        if let Ok(files) = discovery::list_build_inputs(self.files, &root.path) {
             return files.iter().any(contains_any);
         }
         // The root's inputs cannot be listed, so search its whole folder.

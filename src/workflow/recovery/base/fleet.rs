@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::BaseState;
 use super::root::LoadedRoot;
 use crate::builder::Builder;
-use crate::discovery::SurveyedTree;
+use crate::discovery::IndexedTree;
 use crate::fleet::Fleet;
 use crate::git::Tree;
 use crate::kustomize::restrict::Restrictor;
@@ -18,15 +18,15 @@ use crate::model::finding::Finding;
 /// Fails if Git cannot be read.
 pub fn load_fleet(tree: &Tree<'_>, builder: &Builder, config: Config) -> anyhow::Result<Fleet> {
     let files = tree.walk()?;
-    let discovered = SurveyedTree::read(tree, &files, &tree.remote_addresses()?)?;
-    let survey = discovered.survey()?;
+    let discovered = IndexedTree::read(tree, &files, &tree.remote_addresses()?)?;
+    let survey = discovered.discover()?;
     // A controller that is configured elsewhere may deploy these roots to another site.
     let mut roots = discovered.unowned_roots(&survey)?;
     roots.extend(survey.roots);
 
     let paths: BTreeSet<_> = roots.iter().map(|root| root.path.clone()).collect();
     // These builds are not part of the command's result, so its report does not list them.
-    let builder = builder.twin();
+    let builder = builder.fork();
 
     let mut fleet = Fleet::new(config);
     for mut root in roots {
@@ -51,8 +51,8 @@ impl BaseState<'_> {
         }
 
         let is_used = |key: &str| {
-            self.clusters.iter().any(|cluster| cluster.id.is_named(key))
-                || self.inventory.unmanaged.iter().any(|cluster| cluster.is_named(key))
+            self.clusters.iter().any(|cluster| cluster.id.matches_selector(key))
+                || self.inventory.unmanaged.iter().any(|cluster| cluster.matches_selector(key))
         };
         let unused = self.config.clusters.iter().filter(|(key, entry)| entry.context.is_some() && !is_used(key));
         let messages = unused.map(|(key, _)| {

@@ -25,8 +25,8 @@ pub(super) fn parse_incidents(
     let roots: BTreeSet<&RepoPath> = roots.iter().map(|root| &root.path).collect();
     for file in files {
         let is_in_known_root = roots.contains(&file.root);
-        match file.read().with_context(|| format!("failed to read `{}`", file.path)) {
-            Ok(incident) if placed(&file.path.parent(), &incident) => {
+        match file.parse().with_context(|| format!("failed to read `{}`", file.path)) {
+            Ok(incident) if is_overlay_folder(&file.path.parent(), &incident) => {
                 incidents.push(FoundIncident { folder: file.path.parent(), incident });
             }
             Ok(incident) => warnings.push(describe_misplaced(file, &incident)),
@@ -41,8 +41,7 @@ pub(super) fn parse_incidents(
 }
 
 /// Returns whether an incident's file is in leeward's folder: `<root>/recovery/<id>/` or one level below.
-// RENAME: is_overlay_folder
-pub fn placed(folder: &RepoPath, incident: &Incident) -> bool {
+pub fn is_overlay_folder(folder: &RepoPath, incident: &Incident) -> bool {
     let Ok(root) = RepoPath::parse(&incident.cluster.root) else { return false };
     let Ok(expected) = root.join("recovery").and_then(|overlays| overlays.join(&incident.id)) else { return false };
 
@@ -53,7 +52,7 @@ pub fn placed(folder: &RepoPath, incident: &Incident) -> bool {
 impl BaseState<'_> {
     /// Returns the cluster of an incident, if the base still has it.
     pub(crate) fn find_cluster(&self, incident: &Incident) -> Option<&Cluster> {
-        self.clusters_of(&incident.cluster.id().root).iter().find(|cluster| incident.cluster.names(&cluster.id))
+        self.clusters_of(&incident.cluster.id().root).iter().find(|cluster| incident.cluster.matches_id(&cluster.id))
     }
 
     /// Returns the refusal for a merged incident whose root does not build, or no longer has the recorded cluster.
@@ -64,7 +63,7 @@ impl BaseState<'_> {
         for FoundIncident { incident, .. } in merged.clone() {
             if let Some(broken) = self.broken.iter().find(|broken| broken.root.path.as_str() == incident.cluster.root) {
                 let root = broken.root.path.to_string();
-                let cause = broken.failure().fact;
+                let cause = broken.failure().message;
                 let message =
                     format!("incident `{}` cannot continue until `{root}` builds again: {cause}", incident.id);
                 return Some(
@@ -77,7 +76,8 @@ impl BaseState<'_> {
             self.roots.contains_key(&found.incident.cluster.id().root) && self.find_cluster(&found.incident).is_none()
         })?;
         let Incident { id, cluster, .. } = &found.incident;
-        let message = format!("incident `{id}` is for `{}`, but its root no longer has this cluster", cluster.shown());
+        let message =
+            format!("incident `{id}` is for `{}`, but its root no longer has this cluster", cluster.to_selector());
         let hint = format!("if its name or namespace changed, correct `cluster` in {}/incident.yaml", found.folder);
         Some(refused(message).hint(hint))
     }

@@ -8,7 +8,7 @@ use super::readers::ReaderIndex;
 use super::root::LoadedRoot;
 use super::{BaseState, BuiltRoot};
 use crate::builder::Builder;
-use crate::discovery::{self, CreatedKustomization, Root, Survey, SurveyedTree};
+use crate::discovery::{self, CreatedKustomization, IndexedTree, RepoDiscovery, Root};
 use crate::git::{Base, Repository, Tree};
 use crate::kustomize::files::Entry;
 use crate::model::path::RepoPath;
@@ -31,12 +31,12 @@ impl<'a> BaseState<'a> {
         let remotes = tree.remote_addresses()?;
         let (config, config_warning) = load_config(repository, tree, request)?;
 
-        let discovered = SurveyedTree::read(tree, &paths, &remotes)?;
-        let deployed = discovered.deployed()?;
+        let discovered = IndexedTree::read(tree, &paths, &remotes)?;
+        let deployed = discovered.deployed_roots()?;
         let named = named_roots(request);
-        let Survey { roots, mut findings, incidents } = match &named {
+        let RepoDiscovery { roots, mut findings, incidents } = match &named {
             Some(named) => discover_named_roots(&discovered, tree, &paths, &deployed, named)?,
-            None => discovered.survey()?,
+            None => discovered.discover()?,
         };
         for root in &roots {
             if let Some(created) = CreatedKustomization::read(tree, &root.path)? {
@@ -117,7 +117,7 @@ impl<'a> BaseState<'a> {
         let LoadedRoot { root, built, clusters, created, conversion_refusal, unset_variables } = loaded;
         self.unset_variables.extend(unset_variables);
         for cluster in &clusters {
-            *self.short_name_counts.entry(cluster.id.short()).or_default() += 1;
+            *self.short_name_counts.entry(cluster.id.namespaced_name()).or_default() += 1;
         }
 
         let first = self.clusters.len();
@@ -136,21 +136,21 @@ fn named_roots(request: &RecoveryRequest) -> Option<Vec<&str>> {
 }
 
 fn discover_named_roots(
-    discovered: &SurveyedTree<'_>,
+    discovered: &IndexedTree<'_>,
     tree: &Tree<'_>,
     paths: &[(String, Entry)],
     deployed: &[Root],
     named: &[&str],
-) -> anyhow::Result<Survey> {
+) -> anyhow::Result<RepoDiscovery> {
     let mut roots: Vec<Root> = Vec::new();
     for path in named {
         let path = RepoPath::parse(path)?;
         if !roots.iter().any(|root| root.path == path) {
             roots.push(match deployed.iter().find(|root| root.path == path) {
                 Some(root) => root.clone(),
-                None => discovered.named_root(&path)?,
+                None => discovered.root_at(&path)?,
             });
         }
     }
-    Ok(Survey { roots, findings: Vec::new(), incidents: discovery::incidents(tree, paths)? })
+    Ok(RepoDiscovery { roots, findings: Vec::new(), incidents: discovery::find_incident_files(tree, paths)? })
 }

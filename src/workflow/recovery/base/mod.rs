@@ -18,7 +18,7 @@ use anyhow::Context as _;
 
 use super::changes::FileChanges;
 use super::request::RecoveryRequest;
-use crate::builder::{Builder, Built};
+use crate::builder::{BuildOutput, Builder};
 use crate::discovery::{self, Inventory, Root};
 use crate::failure::Failure;
 use crate::git::{Base, Repository};
@@ -28,14 +28,14 @@ use crate::model::config::Config;
 use crate::model::finding::Finding;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
-use crate::workflow::incidents::Branches;
+use crate::workflow::incidents::IncidentBranches;
 use broken_roots::BrokenRoot;
 use readers::ReaderIndex;
 
 /// A root and its build output.
 pub(crate) struct BuiltRoot {
     pub root: Root,
-    pub built: Built,
+    pub built: BuildOutput,
     /// The positions of its clusters in [`BaseState::clusters`].
     clusters: Range<usize>,
     /// Why this plain folder cannot get a kustomization. `built` then covers only the files with clusters.
@@ -66,7 +66,7 @@ pub(crate) struct BaseState<'a> {
     /// The incidents in the base, sorted by folder.
     pub incidents: Vec<FoundIncident>,
     /// The proposals on leeward's branches.
-    pub branches: Branches,
+    pub branches: IncidentBranches,
     /// The name of the target, as requested or inferred.
     pub target: Option<String>,
     /// The findings of discovery.
@@ -101,7 +101,7 @@ impl BaseState<'_> {
         let folder = format!("{}/recovery/", cluster.root.as_str()).trim_start_matches('/').to_owned();
         let first = self.incidents.partition_point(|found| *found.folder.as_str() < *folder);
         let in_root = self.incidents[first..].iter().take_while(|overlay| overlay.folder.as_str().starts_with(&folder));
-        in_root.filter(|overlay| overlay.incident.cluster.names(cluster)).collect()
+        in_root.filter(|overlay| overlay.incident.cluster.matches_id(cluster)).collect()
     }
 
     /// Returns the refusal for a plain folder for which a kustomization cannot be created, or was not requested.
@@ -113,7 +113,7 @@ impl BaseState<'_> {
 
         let is_created = root.kustomization.as_ref().is_some_and(|file| self.created.contains_key(file));
         if is_created && !self.request.create_kustomization {
-            Root { kustomization: None, ..root.clone() }.refusal()
+            Root { kustomization: None, ..root.clone() }.missing_kustomization_error()
         } else {
             None
         }
@@ -123,7 +123,7 @@ impl BaseState<'_> {
     pub(crate) fn kustomization(&self, root: &RepoPath) -> anyhow::Result<RepoPath> {
         let file = match self.roots.get(root).and_then(|built| built.root.kustomization.clone()) {
             Some(file) => file,
-            None => discovery::kustomization::in_folder(self.files, root)?
+            None => discovery::kustomization::find_in_folder(self.files, root)?
                 .with_context(|| format!("`{root}` has no kustomization"))?,
         };
 
@@ -150,7 +150,7 @@ impl BaseState<'_> {
 
     /// Returns `namespace/name`, prefixed with the root if that is ambiguous.
     pub(crate) fn display_name(&self, id: &ClusterId) -> String {
-        let short = id.short();
+        let short = id.namespaced_name();
         if self.short_name_counts.get(&short).is_some_and(|count| *count > 1) { id.to_string() } else { short }
     }
 }

@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 
-use crate::builder::{Builder, Built, BuiltObject, Extent};
+use crate::builder::{BuildOutput, Builder, BuiltObject, Extent};
 use crate::discovery::Root;
 use crate::failure::{Failure, hint_of, refused};
 use crate::kustomize::files::Files;
@@ -11,7 +11,7 @@ use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::model::substitution::variable_in;
+use crate::model::substitution::find_variable;
 use crate::redact;
 use crate::suggestion::Hint;
 use crate::workflow::recovery::changes::FileChanges;
@@ -22,7 +22,7 @@ use crate::workflow::recovery::plain_folder::{
 /// A root with its build output and its clusters.
 pub(crate) struct LoadedRoot {
     pub root: Root,
-    pub built: Built,
+    pub built: BuildOutput,
     pub clusters: Vec<Cluster>,
     /// The generated kustomization, if the root is a folder of plain manifests.
     pub created: FileChanges,
@@ -48,7 +48,7 @@ impl LoadedRoot {
             }
             // The clusters are still read, so that the report can name those that stay on the failed storage.
             Err(error) if is_refusal(&error) => {
-                let message = redact::text(&format!("{error:#}"));
+                let message = redact::url_credentials(&format!("{error:#}"));
                 let refusal = Failure { hint: hint_of(&error).cloned(), ..refused(message) };
                 let built = build_manifests(files, &root, &root.cluster_manifests, builder).map_err(|_| error)?;
                 Ok(Self { conversion_refusal: Some(refusal), ..Self::from_build(root, built)? })
@@ -57,9 +57,9 @@ impl LoadedRoot {
         }
     }
 
-    fn from_build(root: Root, built: Built) -> anyhow::Result<Self> {
+    fn from_build(root: Root, built: BuildOutput) -> anyhow::Result<Self> {
         let unset_variables = find_unset_variable(&root, &built);
-        let built = built.applied(&root);
+        let built = built.with_flux_changes(&root);
         let clusters = read_clusters(&root, &built)?;
         Ok(Self { root, built, clusters, created: FileChanges::new(), conversion_refusal: None, unset_variables })
     }
@@ -76,23 +76,23 @@ fn explain_build_error(error: anyhow::Error, files: &dyn Files, root: &Root, bui
 }
 
 /// Warns about a variable that Flux cannot fill in.
-fn find_unset_variable(root: &Root, built: &Built) -> Option<(RepoPath, Finding)> {
+fn find_unset_variable(root: &Root, built: &BuildOutput) -> Option<(RepoPath, Finding)> {
     let substitution = root.owners().find_map(|owner| owner.substitutes.as_ref())?;
     built.objects.iter().filter(|built| built.text.contains("${")).find_map(|built| {
-        let unfilled = substitution.fill(&mut built.object.value.clone());
-        let reason = unfilled.into_iter().find(|variable| variable.is_unset)?.why;
+        let unfilled = substitution.apply(&mut built.object.value.clone());
+        let reason = unfilled.into_iter().find(|variable| variable.is_unset)?.reason;
         let message = format!("`{}` in `{}`: {reason}", built.object.id, root.path);
         Some((root.path.clone(), Finding::warn("variable-unset", message).hint("spec.postBuild.substitute")))
     })
 }
 
 /// Reads the clusters of a build, as the controller applies it.
-pub fn read_clusters(root: &Root, built: &Built) -> anyhow::Result<Vec<Cluster>> {
+pub fn read_clusters(root: &Root, built: &BuildOutput) -> anyhow::Result<Vec<Cluster>> {
     let namespace = root.owners().find_map(|owner| owner.namespace.as_deref());
 
     let mut clusters = Vec::new();
     for BuiltObject { object, .. } in &built.objects {
-        let cluster = Cluster::read(&root.path, object, namespace)
+        let cluster = Cluster::from_object(&root.path, object, namespace)
             .map_err(|failure| unresolved_variable_error(object).unwrap_or(failure))
             .with_context(|| format!("failed to read the objects of `{}`", root.path))?;
         clusters.extend(cluster);
@@ -103,7 +103,7 @@ pub fn read_clusters(root: &Root, built: &Built) -> anyhow::Result<Vec<Cluster>>
 /// Returns a refusal if the cluster's name, namespace or backup spec uses a variable whose value is not in Git.
 fn unresolved_variable_error(object: &Object) -> Option<Failure> {
     let pointers = ["/metadata/name", "/metadata/namespace", "/spec/backup"];
-    let name = pointers.into_iter().find_map(|pointer| variable_in(object.value.pointer(pointer)?))?;
+    let name = pointers.into_iter().find_map(|pointer| find_variable(object.value.pointer(pointer)?))?;
     let message = format!("the controller fills in `{name}` after the build, and Git does not have its value");
     Some(refused(message).hint(format!("replace `{name}` with its value")))
 }

@@ -26,7 +26,7 @@ impl BaseState<'_> {
 
         let built =
             self.builder.build(&with_changes(self.files, removal), &root.path, root.restrictor, Extent::Whole).ok()?;
-        let clusters = read_clusters(root, &built.applied(root)).ok()?;
+        let clusters = read_clusters(root, &built.with_flux_changes(root)).ok()?;
         if let Some(rebased) = self.rebase_overlays(&clusters).and_then(|changes| read(&changes)) {
             return Some(rebased);
         }

@@ -8,12 +8,12 @@ use super::root::read_clusters;
 use super::{BaseState, BuiltRoot};
 use crate::builder::Extent;
 use crate::discovery::Root;
-use crate::failure::{Kind, kind_of, refused};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::cluster::{Cluster, ClusterId};
-use crate::model::incident::{ClusterName, FoundIncident, Stage};
+use crate::model::incident::{FoundIncident, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
-use crate::render::overlay::FILES;
+use crate::render::overlay::OVERLAY_FILES;
 use crate::suggestion::Hint;
 use crate::workflow::recovery::changes::{FileChanges, with_changes};
 use crate::workflow::recovery::overlay::removal::remove_overlay;
@@ -34,7 +34,7 @@ impl BaseWithoutIncident<'_> {
 
     /// Returns the cluster's overlays from earlier incidents that were removed too.
     pub(crate) fn prerequisites(&self, cluster: &ClusterId) -> impl Iterator<Item = &FoundIncident> {
-        self.prerequisites.iter().copied().filter(|merged| merged.incident.cluster.names(cluster))
+        self.prerequisites.iter().copied().filter(|merged| merged.incident.cluster.matches_id(cluster))
     }
 
     /// Returns the folder of an overlay. Each cluster has its own if the root has several.
@@ -65,10 +65,10 @@ impl BaseState<'_> {
         selected: &BTreeSet<ClusterId>,
     ) -> anyhow::Result<BaseWithoutIncident<'_>> {
         let roots: BTreeSet<&RepoPath> = selected.iter().map(|cluster| &cluster.root).collect();
-        let recorded_ids: BTreeSet<ClusterId> = selected.iter().flat_map(ClusterName::matching_ids).collect();
+        let recorded_ids: BTreeSet<ClusterId> = selected.iter().flat_map(IncidentCluster::matching_ids).collect();
         let mut changes = self.created.clone();
         for merged in self.incidents.iter().filter(|merged| merged.incident.id == id.as_str()) {
-            let patch = merged.folder.join(FILES[0])?;
+            let patch = merged.folder.join(OVERLAY_FILES[0])?;
             let is_selected = recorded_ids.contains(&merged.incident.cluster.id());
             let is_other_selected_root =
                 |root: &RepoPath| root.as_str() != merged.incident.cluster.root && roots.contains(root);
@@ -90,7 +90,7 @@ impl BaseState<'_> {
         for path in self.readers.find_readers(changed_files).into_iter().filter(|path| roots.contains(path)) {
             let Some(BuiltRoot { root, .. }) = self.roots.get(&path) else { continue };
             let built = self.builder.build(&files, &path, root.restrictor, Extent::Whole);
-            let built = built.map_err(|error| self.explain_removal_error(id, root, error))?.applied(root);
+            let built = built.map_err(|error| self.explain_removal_error(id, root, error))?.with_flux_changes(root);
             rebuilt.insert(path, read_clusters(root, &built)?);
         }
         Ok(BaseWithoutIncident { state: self, rebuilt, prerequisites })
@@ -122,7 +122,7 @@ impl BaseState<'_> {
             remove_earlier(&mut trial)?;
             let files = with_changes(self.files, &trial);
             let built = self.builder.build(&files, &root.path, root.restrictor, Extent::Whole);
-            if built.is_err_and(|error| kind_of(&error) == Kind::Refused) {
+            if built.is_err_and(|error| kind_of(&error) == FailureKind::Refused) {
                 remove_earlier(changes)?;
                 prerequisites.extend(earlier);
             }
@@ -145,7 +145,7 @@ impl BaseState<'_> {
             others.sort_by_key(|other| &other.incident.opened_at);
             let mut chain = vec![&merged.incident];
             for later in others {
-                if chain.iter().any(|earlier| later.incident.starts_at(earlier)) {
+                if chain.iter().any(|earlier| later.incident.affects_target_of(earlier)) {
                     remove_overlay(later, &self.kustomization(&cluster.root)?, self.files, changes)?;
                     chain.push(&later.incident);
                 }
@@ -164,7 +164,7 @@ impl BaseState<'_> {
         let others = self.incidents.iter().map(|merged| &merged.incident);
         let others = others.filter(|other| other.id != id.as_str() && other.cluster.root == root.path.as_str());
         let later = others.max_by(|a, b| a.opened_at.cmp(&b.opened_at));
-        let Some(later) = later.filter(|_| kind_of(&error) == Kind::Refused) else { return error };
+        let Some(later) = later.filter(|_| kind_of(&error) == FailureKind::Refused) else { return error };
         let message = format!("incident `{}` builds on incident `{id}`, which therefore cannot change", later.id);
         refused(message).hint(Hint::flag("--incident", &later.id)).into()
     }

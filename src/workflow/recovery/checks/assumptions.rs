@@ -5,7 +5,7 @@ use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::model::path::RepoPath;
 use crate::model::target::Target;
-use crate::plan::Subject;
+use crate::plan::PlanSubject;
 use crate::suggestion::Hint;
 use crate::workflow::recovery::Proven;
 use crate::workflow::recovery::base::BaseState;
@@ -19,7 +19,7 @@ pub(crate) fn warn_unset_variables(state: &BaseState, selected: &[SelectedCluste
 }
 
 /// Notes that only the named roots were read, if clusters in other roots could write to the target too.
-pub(crate) fn note_unread_roots(request: &RecoveryRequest, subjects: &[Subject]) -> Option<Finding> {
+pub(crate) fn note_unread_roots(request: &RecoveryRequest, subjects: &[PlanSubject]) -> Option<Finding> {
     let targets_existing_storage = subjects.iter().any(|subject| matches!(subject.target, Some(Target::Listed(_))));
     let is_unread = targets_existing_storage && request.selection.clusters.iter().any(|text| text.contains(':'));
     let message = "not checked: whether clusters in other roots write to this storage";

@@ -40,7 +40,7 @@ impl Recovery {
         let builds = build_branch_roots(files, roots, &self.remotes, &self.builder)?;
         for ((root, before), after) in self.roots.iter().zip(builds) {
             let plans: Vec<&ClusterPlan> = plans_by_root[&root.path].iter().map(|(_, plan)| *plan).collect();
-            let after = after.applied(root);
+            let after = after.with_flux_changes(root);
             let baseline = if is_shared { &after } else { before };
             prove_plans(&plans, baseline, &after).map_err(|mismatch| {
                 let message = format!(

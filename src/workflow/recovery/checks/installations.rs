@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::discovery::Installation;
-use crate::git::Trunk;
+use crate::git::BaseBranch;
 use crate::model::finding::Finding;
 use crate::plan::{Plan, check_instances, describe_instances};
 use crate::workflow::recovery::base::BaseState;
@@ -11,7 +11,7 @@ use crate::workflow::recovery::base::instances::find_instances;
 
 /// Adds the findings to the plan of each cluster.
 pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow::Result<()> {
-    let trunk = state.repository.trunk(state.base)?;
+    let trunk = state.repository.base_branch(state.base)?;
     for planned in &mut plan.clusters {
         let Some(cluster) = state.cluster(&planned.cluster.id) else { continue };
         let root = state.root(&cluster.id.root)?;
@@ -35,13 +35,13 @@ pub(crate) fn check_installations(state: &BaseState, plan: &mut Plan) -> anyhow:
 }
 
 /// Warns about each owner that follows another revision than the base.
-fn check_revisions(installations: &[Installation], trunk: &Trunk) -> Vec<Finding> {
+fn check_revisions(installations: &[Installation], trunk: &BaseBranch) -> Vec<Finding> {
     let base = trunk.branch.as_ref().map_or_else(|| "the base".to_owned(), |branch| format!("`{branch}`"));
     let mut messages = BTreeSet::new();
     for Installation { owner, revision, .. } in installations {
         let Some(revision) = revision else { continue };
         if revision.differs_from(trunk.branch.as_deref(), trunk.is_default) {
-            let followed = revision.words();
+            let followed = revision.describe();
             messages.insert(format!(
                 "`{}` follows {followed}: a merge into {base} changes nothing there until that revision has it",
                 owner.object

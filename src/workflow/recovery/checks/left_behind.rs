@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::builder::Built;
+use crate::builder::BuildOutput;
 use crate::discovery::{ClusterOrigin, Inventory, UnmanagedCluster};
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
@@ -95,7 +95,7 @@ fn read_other_roots(
     selected: &[SelectedCluster],
     findings: &mut Vec<Finding>,
 ) -> anyhow::Result<Vec<LoadedRoot>> {
-    let Inventory { survey, unowned, .. } = &state.inventory;
+    let Inventory { discovery: survey, unowned, .. } = &state.inventory;
     let mut roots = unowned.clone();
     if !state.has_all_roots {
         roots.extend(survey.roots.iter().cloned());
@@ -114,7 +114,7 @@ fn read_other_roots(
     }
 
     // A builder of its own keeps these builds out of the report's `builder` field.
-    let builder = state.builder.twin();
+    let builder = state.builder.fork();
     let results = map_in_parallel(state.repository, state.base, &builder, &roots, |tree, builder, roots| {
         roots.iter().map(|root| LoadedRoot::load(tree, builder, root.clone())).collect()
     })?;
@@ -152,10 +152,10 @@ impl<'a> OldStorage<'a> {
 
         let certainty = if usage == Usage::Certain { "still" } else { "possibly still" };
         let secret = if self.secrets.is_empty() { "" } else { " with a Secret of the same name" };
-        redact::text(&format!("{certainty} backing up to `{}`{secret}", locations.join("`, `")))
+        redact::url_credentials(&format!("{certainty} backing up to `{}`{secret}", locations.join("`, `")))
     }
 
-    fn usage_by_instances(&self, state: &BaseState, cluster: &Cluster, built: &Built) -> Option<Usage> {
+    fn usage_by_instances(&self, state: &BaseState, cluster: &Cluster, built: &BuildOutput) -> Option<Usage> {
         let instances = find_instances(cluster, built, state.inventory.installations(&cluster.id.root));
         let backups = instances.iter().map(|instance| &instance.backup).chain([&cluster.backup]);
         backups.filter_map(|backup| self.usage_by(backup)).min()
@@ -170,8 +170,9 @@ impl<'a> OldStorage<'a> {
         self.usage_by(backup).map(|usage| if may_be_unused { Usage::Possible } else { usage })
     }
 
-    fn usage_by(&self, backup: &Backup) -> Option<Usage> {
-        let used = backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.pitr_on());
+    fn usage_by(&self, backup: &BackupSpec) -> Option<Usage> {
+        let used =
+            backup.schedules.iter().map(|schedule| schedule.storage.as_str()).chain(backup.active_pitr_storage());
         used.filter_map(|name| match backup.storages.get(name) {
             Some(storage) if !storage.kind().is_empty() => self.compare(storage),
             _ => Some(Usage::Possible),

@@ -4,12 +4,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::builder::{Builder, Built, Extent};
+use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::Root;
 use crate::failure::refused;
 use crate::kustomize::files::Files;
 use crate::kustomize::restrict::Restrictor;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
@@ -31,14 +31,13 @@ pub(crate) struct Neighbours {
 struct Neighbour {
     root: Root,
     /// The build output in the base.
-    before: Built,
+    before: BuildOutput,
 }
 
 /// The effect of the recovery on one neighbour.
 struct UnintendedChange {
     clusters: Vec<ClusterId>,
-    // RENAME: message
-    fact: String,
+    message: String,
 }
 
 impl Neighbours {
@@ -57,7 +56,7 @@ impl Neighbours {
             }
             let root = known_root.cloned().unwrap_or_else(|| Root { path: folder.clone(), ..Root::default() });
             match state.builder.build(state.files, &folder, Restrictor::None, Extent::Whole) {
-                Ok(before) => neighbours.built.push(Neighbour { before: before.applied(&root), root }),
+                Ok(before) => neighbours.built.push(Neighbour { before: before.with_flux_changes(&root), root }),
                 Err(error) => {
                     let message = format!(
                         "`{folder}` reads a file that changes, but does not build; not checked: whether its clusters move too ({})",
@@ -84,7 +83,7 @@ impl Neighbours {
         let Some(first) = changed.first() else { return Ok(()) };
 
         let more = if changed.len() > 1 { format!(" (and {} more)", changed.len() - 1) } else { String::new() };
-        let failure = refused(format!("{}{more}", first.fact));
+        let failure = refused(format!("{}{more}", first.message));
         if changed.iter().all(|changed| changed.clusters.is_empty()) {
             return Err(failure.into());
         }
@@ -101,11 +100,11 @@ impl Neighbour {
         let before = self.backup_specs(&self.before)?;
         let after = match builder.build(files, path, Restrictor::None, Extent::Whole) {
             Ok(after) if after.text == self.before.text => return Ok(None),
-            Ok(after) => self.backup_specs(&after.applied(&self.root))?,
+            Ok(after) => self.backup_specs(&after.with_flux_changes(&self.root))?,
             Err(error) => {
                 let cause = error.root_cause();
                 let message = format!("`{path}` shares an edited file and would no longer build: {cause}");
-                return Ok(Some(UnintendedChange { clusters: before.into_keys().collect(), fact: message }));
+                return Ok(Some(UnintendedChange { clusters: before.into_keys().collect(), message }));
             }
         };
         let moved = before.into_iter().filter(|(id, backup)| after.get(id) != Some(backup));
@@ -113,16 +112,16 @@ impl Neighbour {
         let names: Vec<String> = clusters.iter().map(ToString::to_string).collect();
         let affected = if names.is_empty() { path.to_string() } else { names.join("`, `") };
         let message = format!("this would also change `{affected}`, because `{path}` shares an edited file");
-        Ok(Some(UnintendedChange { clusters, fact: message }))
+        Ok(Some(UnintendedChange { clusters, message }))
     }
 
-    fn backup_specs(&self, built: &Built) -> anyhow::Result<BTreeMap<ClusterId, Backup>> {
+    fn backup_specs(&self, built: &BuildOutput) -> anyhow::Result<BTreeMap<ClusterId, BackupSpec>> {
         let namespace = self.root.owners().find_map(|owner| owner.namespace.as_deref());
 
         let mut specs = BTreeMap::new();
         for built in built.objects.iter().filter(|built| built.object.is_cluster()) {
             // The name is not validated, because it may contain a variable whose value is not in Git.
-            let cluster = Cluster::unnamed(&self.root.path, &built.object, namespace)?;
+            let cluster = Cluster::from_partial_object(&self.root.path, &built.object, namespace)?;
             specs.insert(cluster.id, cluster.backup);
         }
         Ok(specs)

@@ -18,7 +18,7 @@ pub(crate) fn refuse_roots_in_plain_folders(state: &BaseState, plan: &Plan) -> a
         let nested: BTreeSet<RepoPath> = outer
             .manifests
             .iter()
-            .flat_map(RepoPath::folders)
+            .flat_map(RepoPath::ancestors)
             .filter(|folder| *folder != outer.path && planned.contains(folder))
             .collect();
         if !nested.is_empty() {

@@ -18,7 +18,7 @@ use super::changes::FileChanges;
 use super::overlay::editor::{PlannedOverlay, PlannedRoot, RootEditor};
 use super::overlay::removal::remove_overlay;
 use super::{Proven, group_by_root};
-use crate::failure::{Kind, kind_of, refused};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::name::IncidentId;
 use crate::model::path::RepoPath;
 use crate::plan::{ClusterPlan, Plan, keep_storages};
@@ -52,7 +52,7 @@ pub(crate) fn prove_cleanup(
         }
 
         let written = match write_root(state, path, &plans, &mut changes) {
-            Err(error) if error.is::<ProofFailed>() && kind_of(&error) == Kind::Refused => {
+            Err(error) if error.is::<ProofFailed>() && kind_of(&error) == FailureKind::Refused => {
                 write_root_keeping_storages(state, &plan.incident, &mut plans, &mut changes)?
             }
             result => result?,
@@ -96,7 +96,7 @@ fn write_root_keeping_storages(
         let Some(warning) = explain_kept_storages(state, plan)? else { continue };
         let current = state.cluster(&plan.cluster.id).context("the cluster is gone from the base")?;
         if state.merged_overlay(incident, &current.id).is_none() {
-            refusal = Some(refused(warning.fact.clone()).hint("merge that edit, then run this command again"));
+            refusal = Some(refused(warning.message.clone()).hint("merge that edit, then run this command again"));
         }
 
         keep_storages(plan, &current.backup);

@@ -12,11 +12,11 @@ use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::FoundIncident;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::plan::{Change, ClusterPlan};
+use crate::plan::{BackupChange, ClusterPlan};
 use crate::render::merge_patch::MergePatch;
 use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::find_replaced;
-use crate::render::yaml_edit::{self, Item};
+use crate::render::yaml_edit::{self, KustomizationItem};
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes, with_changes};
 use crate::workflow::recovery::overlay::removal::deactivate_overlay;
 
@@ -35,7 +35,7 @@ impl PermanentWriter<'_> {
 
         // The list of schedules must not contain or override the changes of another open incident, which could then never
         // be taken back. Its overlay is left out here, and applied after the patch.
-        let sets_schedules = plan.changes.iter().any(|change| matches!(change, Change::MoveSchedule { .. }));
+        let sets_schedules = plan.changes.iter().any(|change| matches!(change, BackupChange::MoveSchedule { .. }));
         let open_overlays = if sets_schedules { self.deactivate_open_overlays(id, changes)? } else { Vec::new() };
 
         let patch_input = self.editor.build_patch_input(ActivationMethod::Append, id, changes)?.map_err(refused)?;
@@ -49,8 +49,8 @@ impl PermanentWriter<'_> {
         } else {
             let file = self.choose_patch_file(plan, changes)?;
             let text = match strategy {
-                Strategy::JsonPatch => patch.render_operations(&patch_input.carrier, spec, &id.short()),
-                _ => patch.render(&patch_input.carrier, &id.short()),
+                Strategy::JsonPatch => patch.render_operations(&patch_input.backup_source, spec, &id.namespaced_name()),
+                _ => patch.render(&patch_input.backup_source, &id.namespaced_name()),
             };
             changes.insert(file.clone(), Some(text));
             self.append_patch(file.name(), &patch_input, changes)?;
@@ -58,7 +58,7 @@ impl PermanentWriter<'_> {
         };
 
         for overlay in open_overlays {
-            let [_, patch_path] = overlay.items();
+            let [_, patch_path] = overlay.activation_entries();
             self.append_patch(&patch_path, &patch_input, changes)?;
             changes.insert(overlay.folder.join("kustomization.yaml")?, None);
         }
@@ -101,21 +101,22 @@ impl PermanentWriter<'_> {
         )?;
 
         // The entry may be from before the namespace moved into or out of the manifest.
-        let object = &patch_input.carrier.object;
+        let object = &patch_input.backup_source.object;
         let objects = [object.namespace.clone(), id.namespace.clone(), None]
             .map(|namespace| ObjectId { namespace, ..object.clone() });
         let mut targets = objects.iter().map(|object| Some(lenient_patch_target(object))).collect::<Vec<_>>();
         targets.push(Some(patch_target(object)));
 
         let entries = kustomization.field("patches").and_then(Value::as_array).into_iter().flatten();
-        let mut items = entries.filter_map(|entry| Item::deserialize(entry).ok());
+        let mut items = entries.filter_map(|entry| KustomizationItem::deserialize(entry).ok());
         let Some(item) = items.rfind(|item| targets.contains(&item.target) && item.path.starts_with(PATCH_PREFIX))
         else {
             return Ok(None);
         };
 
         let file = patch_input.id.root.join(&item.path)?;
-        let extended = patch.extend_file(&read_with_changes(self.state.files, &file, changes)?, &patch_input.carrier);
+        let extended =
+            patch.extend_file(&read_with_changes(self.state.files, &file, changes)?, &patch_input.backup_source);
         let Some(text) = extended.filter(|_| !self.has_other_reader(&file)) else { return Ok(None) };
 
         changes.insert(file.clone(), Some(text));
@@ -143,8 +144,8 @@ impl PermanentWriter<'_> {
     /// Adds an entry to the end of the root's `patches`.
     fn append_patch(&self, path: &str, patch_input: &Cluster, changes: &mut FileChanges) -> anyhow::Result<()> {
         let kustomization = &self.editor.root.kustomization;
-        let item = Item { path: path.to_owned(), target: Some(self.editor.choose_target(patch_input)) };
-        let edited = yaml_edit::insert(&read_with_changes(self.state.files, kustomization, changes)?, &item)
+        let item = KustomizationItem { path: path.to_owned(), target: Some(self.editor.choose_target(patch_input)) };
+        let edited = yaml_edit::insert_item(&read_with_changes(self.state.files, kustomization, changes)?, &item)
             .with_context(|| format!("failed to edit `{kustomization}`"))?;
 
         changes.insert(kustomization.clone(), Some(edited));

@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::discovery::kustomization::Kustomization;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::plan::{Change, ClusterPlan};
+use crate::plan::{BackupChange, ClusterPlan};
 use crate::suggestion::{Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
@@ -15,7 +15,7 @@ const LATE_FIELDS: [&str; 4] = ["patchesJson6902", "replacements", "transformers
 /// Returns the warning for keeping the storages that a plan removes, or `None` if it removes none.
 pub(crate) fn explain_kept_storages(state: &BaseState, plan: &ClusterPlan) -> anyhow::Result<Option<Finding>> {
     let removed = plan.changes.iter().filter_map(|change| match change {
-        Change::RemoveStorage { name } => Some(name.as_str()),
+        BackupChange::RemoveStorage { name } => Some(name.as_str()),
         _ => None,
     });
     let storages: Vec<&str> = removed.collect();

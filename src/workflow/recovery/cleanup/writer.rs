@@ -6,10 +6,10 @@ use std::fmt;
 use anyhow::Context as _;
 
 use crate::builder::Extent;
-use crate::failure::{Kind, kind_of, refused};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::plan::{Change, ClusterPlan};
+use crate::plan::{BackupChange, ClusterPlan};
 use crate::render::overlay::ActivationMethod;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::BaseState;
@@ -31,10 +31,10 @@ pub(super) enum Strategy {
 
 impl Strategy {
     /// Returns whether a change is written to the manifest, provided that the manifest can be edited.
-    pub(super) fn writes_to_manifest(self, change: &Change) -> bool {
+    pub(super) fn writes_to_manifest(self, change: &BackupChange) -> bool {
         match self {
             Self::Manifest => true,
-            Self::ManifestAndPatch => !matches!(change, Change::RemoveStorage { .. }),
+            Self::ManifestAndPatch => !matches!(change, BackupChange::RemoveStorage { .. }),
             Self::ExistingPatch | Self::NewPatch | Self::JsonPatch => false,
         }
     }
@@ -77,7 +77,7 @@ impl PermanentWriter<'_> {
     pub(crate) fn write(&self, changes: &mut FileChanges) -> anyhow::Result<Vec<WrittenCluster>> {
         for strategy in [Strategy::Manifest, Strategy::ManifestAndPatch, Strategy::ExistingPatch, Strategy::NewPatch] {
             match self.try_strategy(strategy, changes) {
-                Err(error) if kind_of(&error) == Kind::Refused => {}
+                Err(error) if kind_of(&error) == FailureKind::Refused => {}
                 result => return result,
             }
         }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use crate::discovery::Root;
 use crate::failure::{Failure, refused};
 use crate::fleet::Fleet;
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::ClusterId;
 use crate::suggestion::{Arguments, placeholder};
 
@@ -14,7 +14,7 @@ use crate::suggestion::{Arguments, placeholder};
 /// `planned` has the access to each cluster that the script changes.
 pub(super) fn check_context(
     fleet: &Fleet,
-    planned: &BTreeMap<&ClusterId, Access>,
+    planned: &BTreeMap<&ClusterId, KubeOptions>,
     id: &ClusterId,
     root: &Root,
 ) -> Result<(), Failure> {

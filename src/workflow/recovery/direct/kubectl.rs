@@ -4,7 +4,7 @@ use std::path::Path;
 
 use crate::failure::{Failure, refused};
 use crate::model::object::ObjectId;
-use crate::model::shell::kubectl_of;
+use crate::model::shell::kubectl_line;
 use crate::suggestion::quoted;
 
 /// The flags that select an API server.
@@ -25,7 +25,7 @@ impl Kubectl<'_> {
         words.extend(arguments);
 
         // A terminal acts on pasted control characters even inside quotes.
-        kubectl_of(verb, id)
+        kubectl_line(verb, id)
             .map(|start| words.into_iter().fold(start, |line, word| line + " " + &quoted(word)))
             .filter(|line| !line.contains(char::is_control))
             .ok_or_else(|| refused(format!("`{id}` cannot be named on a command line")).hint("leave out --direct"))

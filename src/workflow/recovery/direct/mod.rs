@@ -17,16 +17,16 @@ use serde_json::json;
 use super::Recovery;
 use super::base::fleet::load_fleet;
 use super::base::root::read_clusters;
-use crate::discovery::{self, Root, SurveyedTree};
+use crate::discovery::{self, IndexedTree, Root};
 use crate::failure::{Failure, refused};
 use crate::git::Repository;
-use crate::kubernetes::Access;
+use crate::kubernetes::KubeOptions;
 use crate::model::cluster::Cluster;
 use crate::model::incident::Stage;
 use crate::model::yaml;
 use crate::plan::ClusterPlan;
 use crate::redact::{Redactor, secret_values};
-use crate::render::patch::patch;
+use crate::render::patch::render_backup_patch;
 use crate::suggestion::{Hint, SuggestedCommand, placeholder};
 use crate::workflow::sites::access_for;
 use contexts::check_context;
@@ -38,7 +38,7 @@ use suspension::Suspender;
 /// The inputs of the script besides the plan.
 pub struct DirectOptions<'a> {
     /// The values of `--context` and `--kubeconfig`.
-    pub access: Access,
+    pub access: KubeOptions,
     /// The context of controllers that deploy to another API server.
     pub controller_context: Option<&'a str>,
     /// The command that brings the same change into Git.
@@ -55,8 +55,8 @@ impl Recovery {
 
         let tree = repository.tree(&self.base.commit)?;
         let paths = tree.walk()?;
-        let discovered = SurveyedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
-        let mut roots = discovered.deployed()?;
+        let discovered = IndexedTree::read(&tree, &paths, &tree.remote_addresses()?)?;
+        let mut roots = discovered.deployed_roots()?;
         roots.extend(self.roots.iter().map(|(root, _)| root.clone()));
 
         let inventory = discovered.inventory(&roots)?;
@@ -65,7 +65,7 @@ impl Recovery {
             parents: Parents::new(&tree, &roots, &inventory),
             inventory: &inventory,
             controller_context: options.controller_context,
-            has_application_set: discovery::mentions(&tree, &paths, "ApplicationSet")?,
+            has_application_set: discovery::any_manifest_contains(&tree, &paths, "ApplicationSet")?,
         };
 
         let mut in_base = BTreeMap::new();
@@ -92,7 +92,7 @@ impl Recovery {
 
             // The current context may change before the script, or its later steps, are run.
             let access =
-                Access { context: access.context.clone().or_else(|| current_context.clone()), ..access.clone() };
+                KubeOptions { context: access.context.clone().or_else(|| current_context.clone()), ..access.clone() };
             blocks.push(write_block(plan, current, root, &access, &suspender)?);
         }
 
@@ -122,11 +122,11 @@ fn write_block(
     plan: &ClusterPlan,
     current: &Cluster,
     root: &Root,
-    access: &Access,
+    access: &KubeOptions,
     suspender: &Suspender<'_>,
 ) -> anyhow::Result<ScriptBlock> {
     let site = Kubectl { context: access.context.as_deref(), kubeconfig: access.kubeconfig.as_deref() };
-    let mut object = current.carrier.object.clone();
+    let mut object = current.backup_source.object.clone();
     object.namespace = object.namespace.or_else(|| current.id.namespace.clone());
 
     let mut block = ScriptBlock { cluster: current.id.to_string(), ..ScriptBlock::default() };
@@ -147,14 +147,14 @@ fn write_block(
 
 /// Returns the JSON patch of a cluster, which tests each old value before it replaces it.
 fn json_patch(plan: &ClusterPlan, current: &Cluster) -> anyhow::Result<String> {
-    let name = current.id.short();
+    let name = current.id.namespaced_name();
     let incident = plan.incident.as_ref().ok_or_else(|| refused("the plan was refused"))?;
-    let rendered = patch(incident, &plan.effect, current, &name)?;
-    let steps = yaml::documents(&String::from_utf8_lossy(&rendered))?.pop().unwrap_or_else(|| json!([]));
+    let rendered = render_backup_patch(incident, &plan.effect, current, &name)?;
+    let steps = yaml::parse_documents(&String::from_utf8_lossy(&rendered))?.pop().unwrap_or_else(|| json!([]));
     let text = steps.to_string();
 
     let redactor = Redactor::new(secret_values(&steps).into_iter().chain(secret_values(&plan.desired.value)));
-    if redactor.text(&text) != text {
+    if redactor.redact(&text) != text {
         let message = format!("a value of the change of `{name}` may be a secret, which leeward does not print");
         return Err(refused(message).hint("leave out --direct").into());
     }

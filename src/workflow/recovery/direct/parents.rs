@@ -19,7 +19,8 @@ impl<'a> Parents<'a> {
 
         for root in deployed {
             // A root that cannot be read must not block a recovery. It counts like a parent in another repository.
-            let included = root.kustomization.as_ref().and_then(|_| discovery::closure(files, &root.path).ok());
+            let included =
+                root.kustomization.as_ref().and_then(|_| discovery::list_build_inputs(files, &root.path).ok());
 
             for file in included.into_iter().flatten().chain(root.manifests.iter().cloned()) {
                 by_file.entry(file).or_default().extend(inventory.installations(&root.path));

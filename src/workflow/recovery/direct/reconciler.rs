@@ -70,14 +70,14 @@ impl<'a> Reconciler<'a> {
 
     /// Returns the source of a Flux Kustomization.
     pub(super) fn flux_source(&self) -> Option<ObjectId> {
-        let namespace = self.object.text("/spec/sourceRef/namespace").or(self.object.id.namespace.as_deref());
+        let namespace = self.object.string_at("/spec/sourceRef/namespace").or(self.object.id.namespace.as_deref());
 
         Some(ObjectId {
             group: "source.toolkit.fluxcd.io".to_owned(),
             version: "v1".to_owned(),
-            kind: self.object.text("/spec/sourceRef/kind")?.to_owned(),
+            kind: self.object.string_at("/spec/sourceRef/kind")?.to_owned(),
             namespace: namespace.map(str::to_owned),
-            name: self.object.text("/spec/sourceRef/name")?.to_owned(),
+            name: self.object.string_at("/spec/sourceRef/name")?.to_owned(),
         })
     }
 

@@ -6,12 +6,12 @@ use jiff::Timestamp;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::git::{Commit, Landing, Repository, Tree};
+use crate::git::{ChangeStatus, Commit, Repository, Tree};
 use crate::kustomize::files::{Entry, Files as _};
 use crate::model::incident::{Action, Incident};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
-use crate::render::patch::IDLE;
+use crate::render::patch::NO_OP_PATH;
 
 /// The files that define the effect of an overlay.
 const CONTENT_FILES: [&str; 2] = ["incident.yaml", "backup-patch.yaml"];
@@ -24,8 +24,7 @@ const PITR_ENABLED: &str = "/spec/backup/pitr/enabled";
 
 /// The limits for backups that prove a change.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: BackupBounds
-pub struct Bounds {
+pub struct BackupBounds {
     /// The commit time at which the current storages reached the base. A time in the future is not clamped to now,
     /// because it would then differ from run to run.
     pub since: Option<Timestamp>,
@@ -34,12 +33,12 @@ pub struct Bounds {
 }
 
 /// Returns the bounds for the merged overlay in `folder`. They never start before the incident was opened.
-// RENAME: find_backup_bounds
-pub fn bounds(
+pub fn find_backup_bounds(
     repository: &Repository,
     base: &Commit,
-    (folder, incident): (&RepoPath, &Incident),
-) -> anyhow::Result<Bounds> {
+    folder: &RepoPath,
+    incident: &Incident,
+) -> anyhow::Result<BackupBounds> {
     let tree = repository.tree(base)?;
     let mut since: Option<Timestamp> = incident.opened_at.parse().ok();
     for name in CONTENT_FILES {
@@ -51,16 +50,16 @@ pub fn bounds(
         let has_same_settings = |bytes: &[u8]| {
             bytes == &current[..] || settings.is_some() && destination_settings(bytes, incident.action) == settings
         };
-        let Landing::Stands { commit, merge } =
-            repository.landing(base, file.as_str(), &incident.id, &has_same_settings)?
+        let ChangeStatus::Merged { commit, merge } =
+            repository.change_status(base, file.as_str(), &incident.id, &has_same_settings)?
         else {
             continue;
         };
         if let Some(landed) = merge.or(commit) {
-            since = since.max(Some(repository.made_at(&landed)?));
+            since = since.max(Some(repository.commit_time(&landed)?));
         }
     }
-    Ok(Bounds { since, change: overlay_digest(&tree, folder, incident.action)? })
+    Ok(BackupBounds { since, change: overlay_digest(&tree, folder, incident.action)? })
 }
 
 /// Hashes the settings of the overlay in `folder` that decide where backups go.
@@ -86,7 +85,7 @@ pub(crate) fn overlay_digest(tree: &Tree<'_>, folder: &RepoPath, action: Action)
 /// The stage and the cause are ignored, so a backup from stage protect still counts after stage resume. A planned move
 /// tests its storages before it switches the schedules, so only the storages count for it.
 fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
-    let mut value = yaml::documents(std::str::from_utf8(bytes).ok()?).ok()?.pop()?;
+    let mut value = yaml::parse_documents(std::str::from_utf8(bytes).ok()?).ok()?.pop()?;
     if let Some(fields) = value.as_object_mut() {
         for field in IGNORED_FIELDS {
             fields.remove(field);
@@ -96,7 +95,7 @@ fn destination_settings(bytes: &[u8], action: Action) -> Option<Value> {
         let is_storage = |path: &Value| path.as_str().is_some_and(|path| path.contains("/backup/storages/"));
         operations.retain(|operation| match action {
             Action::Move => is_storage(&operation["path"]),
-            _ => operation["path"] != PITR_ENABLED && operation["path"] != IDLE,
+            _ => operation["path"] != PITR_ENABLED && operation["path"] != NO_OP_PATH,
         });
     }
     Some(value)

@@ -7,19 +7,19 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use super::bounds::bounds;
+use super::bounds::find_backup_bounds;
 use super::live_backups::{BackupLookup, LiveBackups};
 use super::requirement::{BackupRequirement, refuted};
 use crate::lifecycle::has_resume_stage;
 use crate::model::cluster::ClusterId;
 use crate::model::incident::Stage;
-use crate::plan::{Proof, Subject};
+use crate::plan::{BackupProof, PlanSubject};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
 /// Sets the `proof` of each subject, if the stage requires one.
 pub(crate) fn attach_backup_proofs(
-    subjects: &mut [Subject],
+    subjects: &mut [PlanSubject],
     state: &BaseState,
     live: &LiveBackups,
     incident: &ResolvedIncident,
@@ -31,7 +31,7 @@ pub(crate) fn attach_backup_proofs(
 
     let mut requirements = Vec::new();
     for subject in subjects.iter() {
-        requirements.extend(find_requirement(state, &subject.bare.id, incident, now)?);
+        requirements.extend(find_requirement(state, &subject.without_overlay.id, incident, now)?);
     }
 
     let verdicts = &state.request.verdicts;
@@ -44,7 +44,7 @@ pub(crate) fn attach_backup_proofs(
                 BackupLookup::NotRequested => accept_confirmation(&requirements, confirmed_backup),
                 BackupLookup::Unknown(reason) => {
                     let advice = reason.hint.as_ref().map(|hint| format!(" ({hint})")).unwrap_or_default();
-                    refuted(format!("the cluster's Backups were not read: {}{advice}", reason.fact))
+                    refuted(format!("the cluster's Backups were not read: {}{advice}", reason.message))
                 }
             }
         } else {
@@ -54,7 +54,7 @@ pub(crate) fn attach_backup_proofs(
     }
 
     for subject in subjects {
-        subject.proof = proofs.remove(&subject.bare.id).unwrap_or(Proof::Word);
+        subject.proof = proofs.remove(&subject.without_overlay.id).unwrap_or(BackupProof::Unchecked);
     }
     Ok(())
 }
@@ -69,7 +69,7 @@ fn find_requirement<'a>(
     let Some((merged, cluster)) = state.merged_overlay(&incident.id, id).zip(state.cluster(id)) else {
         return Ok(None);
     };
-    let bounds = bounds(state.repository, &state.base.commit, (&merged.folder, &merged.incident))?;
+    let bounds = find_backup_bounds(state.repository, &state.base.commit, &merged.folder, &merged.incident)?;
     Ok(Some(BackupRequirement {
         stage: incident.stage,
         repository: state.repository,
@@ -82,12 +82,12 @@ fn find_requirement<'a>(
 }
 
 /// Accepts the user's confirmation, unless it names a single Backup for several clusters.
-fn accept_confirmation(requirements: &[BackupRequirement<'_>], confirmed_backup: Option<&str>) -> Proof {
+fn accept_confirmation(requirements: &[BackupRequirement<'_>], confirmed_backup: Option<&str>) -> BackupProof {
     let resuming = requirements.iter().filter(|requirement| has_resume_stage(&requirement.merged.incident)).count();
     match confirmed_backup {
         Some(name) if resuming > 1 => refuted(format!(
             "Backup `{name}` belongs to one cluster, but {resuming} clusters resume: name one with `--cluster`, or give a verdict for each"
         )),
-        _ => Proof::Word,
+        _ => BackupProof::Unchecked,
     }
 }

@@ -8,7 +8,7 @@ use super::live_backups::{BackupLookup, LiveBackups};
 use crate::model::cluster::Cluster;
 use crate::model::incident::Incident;
 use crate::model::observed::BackupState;
-use crate::plan::{LeftStorage, Returned};
+use crate::plan::{PriorStorageFailure, StorageRecovery};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
 
@@ -20,7 +20,7 @@ struct BucketLocation {
 
 /// A storage that an open incident moved backups away from.
 pub(crate) struct FailedStorage<'a> {
-    pub storage: LeftStorage,
+    pub storage: PriorStorageFailure,
     pub incident: &'a Incident,
 }
 
@@ -52,8 +52,12 @@ pub(crate) fn find_failed_storages<'a>(state: &BaseState, current: &'a ResolvedI
             let is_used_again = last_moved_to.get(&location).is_some_and(|last| **last > *incident.opened_at);
             if !is_used_again && seen.insert(location.clone()) {
                 let BucketLocation { endpoint, bucket } = location;
-                let storage =
-                    LeftStorage { endpoint, bucket, incident: incident.id.clone(), returned: Returned::Unproven };
+                let storage = PriorStorageFailure {
+                    endpoint,
+                    bucket,
+                    incident: incident.id.clone(),
+                    recovery: StorageRecovery::Unproven,
+                };
                 failed.push(FailedStorage { storage, incident });
             }
         }
@@ -68,14 +72,14 @@ pub(crate) fn find_failed_storages<'a>(state: &BaseState, current: &'a ResolvedI
 pub(crate) fn find_repair_evidence(
     state: &BaseState,
     live: &LiveBackups,
-    failed: &LeftStorage,
+    failed: &PriorStorageFailure,
     incident: &Incident,
     cluster: &Cluster,
-) -> anyhow::Result<Returned> {
+) -> anyhow::Result<StorageRecovery> {
     let confirmed_backup = state.request.incident.confirmed_backup.as_ref();
     let opened_at: Option<Timestamp> = incident.opened_at.parse().ok();
     let is_failed_storage =
-        |storage: &str| cluster.backup.storages.get(storage).is_some_and(|storage| failed.is_at(storage));
+        |storage: &str| cluster.backup.storages.get(storage).is_some_and(|storage| failed.matches(storage));
 
     // The same endpoint may be a different server at another site.
     let verdicts = state.request.verdicts.iter().map(|saved| &saved.report);
@@ -86,16 +90,18 @@ pub(crate) fn find_repair_evidence(
         if let Some(backup) =
             backup.filter(|backup| is_after_failure && confirmed_backup.is_none_or(|name| *name == backup.name))
         {
-            return Ok(Returned::Seen(backup.name.clone()));
+            return Ok(StorageRecovery::Seen(backup.name.clone()));
         }
     }
     let is_listed = cluster.backup.storages.keys().any(|name| is_failed_storage(name));
     let lookup = if is_listed { live.find(&cluster.id)? } else { BackupLookup::NotRequested };
     let backups = match lookup {
         BackupLookup::Found(backups) => backups,
-        BackupLookup::Unknown(_) => return Ok(Returned::Unproven),
+        BackupLookup::Unknown(_) => return Ok(StorageRecovery::Unproven),
         BackupLookup::NotRequested => {
-            return Ok(confirmed_backup.map_or(Returned::Unproven, |name| Returned::Claimed(name.clone())));
+            return Ok(
+                confirmed_backup.map_or(StorageRecovery::Unproven, |name| StorageRecovery::Claimed(name.clone()))
+            );
         }
     };
     let proof = backups.iter().find(|backup| {
@@ -104,5 +110,5 @@ pub(crate) fn find_repair_evidence(
             && is_failed_storage(&backup.storage)
             && confirmed_backup.is_none_or(|name| *name == backup.meta.name)
     });
-    Ok(proof.map_or(Returned::Unproven, |backup| Returned::Seen(backup.meta.name.clone())))
+    Ok(proof.map_or(StorageRecovery::Unproven, |backup| StorageRecovery::Seen(backup.meta.name.clone())))
 }

@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Context as _;
 
 use crate::failure::{Failure, refused};
-use crate::kubernetes::Access;
-use crate::model::backup::{Backup, Storage};
+use crate::kubernetes::KubeOptions;
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
 use crate::model::observed::BackupObject;
-use crate::plan::Subject;
+use crate::plan::PlanSubject;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::instances::find_instances;
@@ -57,7 +57,7 @@ impl<'a> LiveBackups<'a> {
     }
 
     /// Records in each subject how many Backups need each storage, for the stages that leave a storage.
-    pub(crate) fn count_by_storage(&self, subjects: &mut [Subject], stage: Stage) -> anyhow::Result<()> {
+    pub(crate) fn count_by_storage(&self, subjects: &mut [PlanSubject], stage: Stage) -> anyhow::Result<()> {
         for subject in subjects {
             let lookup = match stage {
                 Stage::Protect | Stage::Resume => BackupLookup::NotRequested,
@@ -89,7 +89,7 @@ impl<'a> LiveBackups<'a> {
         match self.observation(id)?.map(|observation| &observation.state) {
             Some(Err(reason)) => unknown_or_error(self.state, id, reason),
             Some(Ok(live)) if writes_elsewhere(&live.backup()?, &cluster.backup) => {
-                let message = format!("the live `{}` does not back up where Git says", id.short());
+                let message = format!("the live `{}` does not back up where Git says", id.namespaced_name());
                 Ok(BackupLookup::Unknown(
                     refused(message).hint("check the context, and that the controller has applied the base"),
                 ))
@@ -108,7 +108,7 @@ impl<'a> LiveBackups<'a> {
 
         let request = self.state.request;
         let timeout = request.build.timeout;
-        let access = request.access.clone().unwrap_or_else(|| Access::named(None, None, timeout));
+        let access = request.access.clone().unwrap_or_else(|| KubeOptions::new(None, None, timeout));
         let observations = observe(&self.state.fleet()?, &self.requested, &access)?;
 
         Ok(self.observations.get_or_init(|| observations).clusters.get(id))
@@ -117,8 +117,8 @@ impl<'a> LiveBackups<'a> {
 
 /// Returns whether the live cluster makes backups, but not to every location in use in Git. It is then behind Git, and
 /// may still write to the old storage, or it is a cluster from another repository.
-fn writes_elsewhere(live: &Backup, git: &Backup) -> bool {
-    let locations_in_use = |spec: &Backup| -> BTreeSet<String> {
+fn writes_elsewhere(live: &BackupSpec, git: &BackupSpec) -> bool {
+    let locations_in_use = |spec: &BackupSpec| -> BTreeSet<String> {
         let used = spec.storages.values().filter(|storage| spec.uses(&storage.name));
         used.filter_map(Storage::resolved_location).collect()
     };
@@ -140,7 +140,7 @@ fn unknown_or_error<'a>(state: &BaseState, id: &ClusterId, reason: &Unobserved) 
     Ok(BackupLookup::Unknown(reason.failure.clone()))
 }
 
-fn record_backups(subject: &mut Subject, backups: &[BackupObject]) {
+fn record_backups(subject: &mut PlanSubject, backups: &[BackupObject]) {
     let failed =
         subject.incident_in_base.as_ref().map(|incident| incident.from.storages.as_slice()).unwrap_or_default();
 
@@ -148,9 +148,9 @@ fn record_backups(subject: &mut Subject, backups: &[BackupObject]) {
     for backup in backups {
         *counts.entry(backup.storage.clone()).or_default() += 1;
         if backup.meta.deleted.is_some() && failed.contains(&backup.storage) {
-            subject.ending.push(backup.meta.name.clone());
+            subject.terminating_backups.push(backup.meta.name.clone());
         }
     }
 
-    subject.held = Some(counts);
+    subject.backup_counts = Some(counts);
 }

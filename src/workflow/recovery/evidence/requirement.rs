@@ -6,15 +6,15 @@
 
 use jiff::{SignedDuration, Timestamp};
 
-use super::bounds::{Bounds, overlay_digest};
+use super::bounds::{BackupBounds, overlay_digest};
 use crate::git::{Base, Repository};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, FoundIncident, Incident, Stage};
 use crate::model::observed::BackupObject;
-use crate::plan::Proof;
-use crate::report::{BackupLine, VerdictReport, lasting};
-use crate::verify::{self, CheckName, MissingCheck, Outcome};
+use crate::plan::BackupProof;
+use crate::report::{BackupLine, VerdictReport, format_duration};
+use crate::verify::{self, BlockingCheck, CheckName, Outcome};
 use crate::workflow::recovery::request::SavedVerdict;
 use crate::workflow::recovery::sanitize::sanitize_line;
 
@@ -31,7 +31,7 @@ pub(crate) struct BackupRequirement<'a> {
     pub(crate) merged: &'a FoundIncident,
     /// The cluster as the base has it.
     pub(crate) cluster: &'a Cluster,
-    pub(crate) bounds: Bounds,
+    pub(crate) bounds: BackupBounds,
     pub(crate) now: Timestamp,
 }
 
@@ -41,14 +41,14 @@ impl BackupRequirement<'_> {
         &self,
         verdicts: &[SavedVerdict],
         confirmed_backup: Option<&str>,
-    ) -> anyhow::Result<Proof> {
+    ) -> anyhow::Result<BackupProof> {
         let name = &self.incident().cluster;
         let is_for_cluster = |saved: &&SavedVerdict| {
             let cluster = &saved.report.cluster;
             cluster.root == name.root && cluster.name == name.name && cluster.namespace == self.namespace()
         };
         let Some(SavedVerdict { file, report: verdict }) = verdicts.iter().find(is_for_cluster) else {
-            return Ok(refuted(format!("no verdict is for `{}`", name.shown())));
+            return Ok(refuted(format!("no verdict is for `{}`", name.to_selector())));
         };
         let reject = |reason: String| refuted(format!("verdict `{file}` {reason}"));
         if let Some(reason) = self.find_identity_mismatch(verdict).or_else(|| find_check_problem(verdict)) {
@@ -69,9 +69,11 @@ impl BackupRequirement<'_> {
             .map(|reason| format!("is for Backup `{}`, which {reason}", backup.name));
         Ok(match self.find_change_mismatch(verdict)?.or(age_problem) {
             Some(reason) => reject(reason),
-            None => {
-                Proof::Verdict { backup: backup.name.clone(), storage: backup.storage.clone(), at: verdict.at.clone() }
-            }
+            None => BackupProof::Verdict {
+                backup: backup.name.clone(),
+                storage: backup.storage.clone(),
+                at: verdict.at.clone(),
+            },
         })
     }
 
@@ -119,28 +121,30 @@ impl BackupRequirement<'_> {
     }
 
     /// Checks the Backup called `confirmed_backup`, or else the newest valid one.
-    pub(crate) fn check_backups(&self, backups: &[BackupObject], confirmed_backup: Option<&str>) -> Proof {
+    pub(crate) fn check_backups(&self, backups: &[BackupObject], confirmed_backup: Option<&str>) -> BackupProof {
         let accepted_storages = self.accepted_storages();
-        let criteria = verify::Proof {
+        let criteria = verify::ProofCriteria {
             incident: &self.incident().id,
             cluster: &self.cluster.id.name,
             storages: &accepted_storages,
             since: self.bounds.since,
-            change: &self.bounds.change,
-            home: &self.cluster.backup,
+            change_digest: &self.bounds.change,
+            spec: &self.cluster.backup,
         };
-        let accept =
-            |backup: &BackupObject| Proof::Seen { backup: backup.meta.name.clone(), storage: backup.storage.clone() };
+        let accept = |backup: &BackupObject| BackupProof::Seen {
+            backup: backup.meta.name.clone(),
+            storage: backup.storage.clone(),
+        };
         if let Some(name) = confirmed_backup {
             let Some(backup) = backups.iter().find(|backup| backup.meta.name == name) else {
                 return refuted(format!("the cluster has no Backup `{name}` for `{}`", self.cluster.id.name));
             };
-            return match criteria.fault(backup).or_else(|| self.find_age_problem(backup.meta.created)) {
+            return match criteria.rejection_reason(backup).or_else(|| self.find_age_problem(backup.meta.created)) {
                 Some(reason) => refuted(format!("Backup `{name}` does not count: it {reason}")),
                 None => accept(backup),
             };
         }
-        let valid = backups.iter().filter(|backup| criteria.is_given_by(backup));
+        let valid = backups.iter().filter(|backup| criteria.is_met_by(backup));
         if let Some(backup) = valid.max_by(|a, b| (a.meta.created, &a.meta.name).cmp(&(b.meta.created, &b.meta.name))) {
             return match self.find_age_problem(backup.meta.created) {
                 Some(reason) => refuted(format!("the newest backup there {reason}")),
@@ -161,7 +165,7 @@ impl BackupRequirement<'_> {
         }
         let s3_storage = self.cluster.backup.storages.get(storage).filter(|storage| Storage::kind(storage) == "s3");
         if let Some(s3_storage) = s3_storage.filter(|_| destination.starts_with("s3://")) {
-            return verify::elsewhere(destination, None, s3_storage).map(|reason| sanitize_line(&reason));
+            return verify::location_mismatch(destination, None, s3_storage).map(|reason| sanitize_line(&reason));
         }
         let destination = sanitize_line(destination);
         Some(format!("is at `{destination}`: only a backup on S3 proves a storage for binlogs"))
@@ -176,14 +180,19 @@ impl BackupRequirement<'_> {
         let expiry_seconds = self.cluster.binlog_expiry.seconds.filter(|_| moves_binlogs)?;
         let age = self.now.duration_since(taken_at?).as_secs();
         let expiry_seconds = expiry_seconds.cast_signed();
-        (age > expiry_seconds / 2)
-            .then(|| format!("is {} old, and the nodes purge binlogs after {}", lasting(age), lasting(expiry_seconds)))
+        (age > expiry_seconds / 2).then(|| {
+            format!(
+                "is {} old, and the nodes purge binlogs after {}",
+                format_duration(age),
+                format_duration(expiry_seconds)
+            )
+        })
     }
 
     /// Returns the storages on which a backup counts as proof.
     fn accepted_storages(&self) -> Vec<String> {
         if self.stage == Stage::Failback {
-            return self.incident().old_homes();
+            return self.incident().original_storages();
         }
         let to = &self.incident().to;
         if to.storages.is_empty() { vec![to.binlogs.clone()] } else { to.storages.clone() }
@@ -204,11 +213,11 @@ fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
     let checks: Vec<(CheckName, Outcome)> = verdict.checks.iter().map(|check| (check.name, check.outcome)).collect();
     let check_message = |name: CheckName| {
         let check = verdict.checks.iter().find(|check| check.name == name && check.outcome != Outcome::Passed);
-        check.map(|check| sanitize_line(&check.fact)).unwrap_or_default()
+        check.map(|check| sanitize_line(&check.message)).unwrap_or_default()
     };
-    match verify::missing_for_resume(&checks) {
-        Some(MissingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.as_str())),
-        Some(MissingCheck::Says(name, outcome)) => {
+    match verify::find_blocking_check(&checks) {
+        Some(BlockingCheck::Missing(name)) => Some(format!("does not have check `{}`", name.as_str())),
+        Some(BlockingCheck::NotPassed(name, outcome)) => {
             let check = name.as_str();
             let message = check_message(name);
             Some(match outcome {
@@ -225,6 +234,6 @@ fn find_check_problem(verdict: &VerdictReport) -> Option<String> {
     }
 }
 
-pub(crate) fn refuted(message: String) -> Proof {
-    Proof::Refuted { fact: message }
+pub(crate) fn refuted(message: String) -> BackupProof {
+    BackupProof::Refuted { message: message }
 }

@@ -1,4 +1,4 @@
-//! Collects the input of the planner: its request, and a [`Subject`] with everything that it needs about each cluster.
+//! Collects the input of the planner: its request, and a [`PlanSubject`] with everything that it needs about each cluster.
 
 mod secrets;
 mod target;
@@ -19,11 +19,11 @@ use crate::failure::{Failure, usage};
 use crate::model::cluster::Cluster;
 use crate::model::config::Config;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::model::name::object_name;
+use crate::model::name::parse_object_name;
 use crate::model::object::Object;
 use crate::model::target::Target;
-use crate::model::version::{Rules, Version};
-use crate::plan::{self, LeftStorage, Proof, Subject};
+use crate::model::version::{Version, VersionRules};
+use crate::plan::{self, BackupProof, PlanSubject, PriorStorageFailure};
 use crate::render::proof::produced_secrets;
 use secrets::{find_renamed_secrets, secrets_in_other_namespaces};
 use target::resolve_target;
@@ -35,7 +35,7 @@ pub(crate) fn collect_subjects(
     selected: &[SelectedCluster],
     resolved: &ResolvedIncident,
     now: Timestamp,
-) -> anyhow::Result<Vec<Subject>> {
+) -> anyhow::Result<Vec<PlanSubject>> {
     let ids = selected.iter().map(|selected_cluster| selected_cluster.id.clone()).collect();
     let live = LiveBackups::new(state, &ids);
     let failed_storages = find_failed_storages(state, resolved);
@@ -43,7 +43,7 @@ pub(crate) fn collect_subjects(
     let mut subjects = Vec::new();
     for selected_cluster in selected {
         let subject = build_subject(state, &live, without_incident, selected_cluster, resolved, &failed_storages)
-            .with_context(|| format!("failed to plan for `{}`", selected_cluster.id.short()))?;
+            .with_context(|| format!("failed to plan for `{}`", selected_cluster.id.namespaced_name()))?;
         subjects.push(subject);
     }
 
@@ -59,7 +59,7 @@ fn build_subject(
     selected_cluster: &SelectedCluster,
     resolved: &ResolvedIncident,
     failed_storages: &[FailedStorage],
-) -> anyhow::Result<Subject> {
+) -> anyhow::Result<PlanSubject> {
     let current = state.cluster(&selected_cluster.id).cloned().context("the cluster is gone from the base")?;
     let earlier_incidents =
         without_incident.prerequisites(&selected_cluster.id).map(|merged| merged.incident.clone()).collect();
@@ -93,29 +93,32 @@ fn build_subject(
     let targets = state.config.targets.keys().chain(entry.into_iter().flat_map(|entry| entry.targets.keys()));
     let renamed_secrets = find_renamed_secrets(&secrets, target.as_ref());
     let failed_storages = failed_storages.iter().map(|FailedStorage { storage, incident }| {
-        Ok(LeftStorage { returned: find_repair_evidence(state, live, storage, incident, &current)?, ..storage.clone() })
+        Ok(PriorStorageFailure {
+            recovery: find_repair_evidence(state, live, storage, incident, &current)?,
+            ..storage.clone()
+        })
     });
-    Ok(Subject {
+    Ok(PlanSubject {
         storage: selected_cluster.storage.clone(),
-        rules: rules(state.request.operator_version, &state.config, &current)?,
+        rules: resolve_operator_rules(state.request.operator_version, &state.config, &current)?,
         owners: root.owners().cloned().collect(),
         renamed_secrets,
         foreign_secrets: secrets_in_other_namespaces(&objects, current.id.namespace.as_deref()),
         secrets,
-        has_namesake: has_name_clash,
-        has_empty_binlog_place: entry.and_then(|entry| entry.binlogs_empty) == Some(true),
+        has_name_clash,
+        is_binlog_location_empty: entry.and_then(|entry| entry.binlogs_empty) == Some(true),
         incident_in_base: incidents().find(is_current).cloned(),
         history: incidents().filter(|incident| !is_current(incident)).cloned().collect(),
-        below: earlier_incidents,
-        proof: Proof::Word,
-        held: None,
+        underlying_incidents: earlier_incidents,
+        proof: BackupProof::Unchecked,
+        backup_counts: None,
         backups_unknown: None,
-        ending: Vec::new(),
-        left: failed_storages.collect::<anyhow::Result<_>>()?,
-        targets: targets.cloned().collect(),
-        own_config: work_tree_config.map(|path| path.to_string_lossy().into_owned()),
+        terminating_backups: Vec::new(),
+        failed_storages: failed_storages.collect::<anyhow::Result<_>>()?,
+        target_names: targets.cloned().collect(),
+        local_config_path: work_tree_config.map(|path| path.to_string_lossy().into_owned()),
         target,
-        bare: without_overlay,
+        without_overlay,
         current,
     })
 }
@@ -124,26 +127,33 @@ fn build_subject(
 ///
 /// The operator version is `requested`, or else comes from `leeward.yaml`. The resource's version is its `crVersion`.
 /// Without either, `apiVersion` is used, which contains the version in 1.10 and 1.11.
-// RENAME: resolve_operator_rules
-pub fn rules(requested: Option<Version>, config: &Config, cluster: &Cluster) -> Result<Rules, Failure> {
+pub fn resolve_operator_rules(
+    requested: Option<Version>,
+    config: &Config,
+    cluster: &Cluster,
+) -> Result<VersionRules, Failure> {
     let parse = |text: Option<&String>| text.map(|text| Version::parse(text)).transpose();
     let configured = parse(config.cluster(&cluster.id).and_then(|entry| entry.operator_version.as_ref()))?;
     let from_api_version = || {
-        let version = cluster.carrier.object.version.strip_prefix('v')?.replace('-', ".");
+        let version = cluster.backup_source.object.version.strip_prefix('v')?.replace('-', ".");
         Version::parse(&version).ok().filter(|_| requested.or(configured).is_none())
     };
-    Rules::new(requested.or(configured), parse(cluster.cr_version.as_ref())?.or_else(from_api_version))
+    VersionRules::new(requested.or(configured), parse(cluster.cr_version.as_ref())?.or_else(from_api_version))
 }
 
 /// Returns the planner's settings that apply to all clusters.
-pub(crate) fn planner_request(request: &RecoveryRequest, incident: &ResolvedIncident) -> anyhow::Result<plan::Request> {
+pub(crate) fn planner_request(
+    request: &RecoveryRequest,
+    incident: &ResolvedIncident,
+) -> anyhow::Result<plan::StageRequest> {
     let needs_backup = [Stage::Resume, Stage::Failback].contains(&incident.stage);
     let is_rotation = incident.action == Action::Rotate;
     if incident.action == Action::Move && request.target.retention.is_some() {
         return Err(usage("a move keeps the retention of each schedule").hint("leave out --retention").into());
     }
-    let confirmed = request.incident.confirmed_backup.as_deref().map(|name| object_name("Backup", name)).transpose()?;
-    Ok(plan::Request {
+    let confirmed =
+        request.incident.confirmed_backup.as_deref().map(|name| parse_object_name("Backup", name)).transpose()?;
+    Ok(plan::StageRequest {
         action: incident.action,
         stage: incident.stage,
         incident: incident.id.clone(),

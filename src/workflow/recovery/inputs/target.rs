@@ -6,9 +6,9 @@ use crate::failure::usage;
 use crate::model::cluster::Cluster;
 use crate::model::incident::{Action, Incident, Stage};
 use crate::model::target::Target;
-use crate::model::target_entry::{TargetEntry, TargetType, WrittenAs};
+use crate::model::target_entry::{TargetEntry, TargetSyntax, TargetType};
 use crate::model::yaml;
-use crate::plan::kept_target;
+use crate::plan::target_from_patch;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::selection::incident::ResolvedIncident;
@@ -45,7 +45,7 @@ pub(super) fn resolve_target(
         .cloned()
         .or_else(|| read_target_from_overlay(state, resolved, cluster, has_name_clash, name));
     let target = match definition {
-        Some(definition) => definition.target(name, WrittenAs::Fields)?,
+        Some(definition) => definition.to_target(name, TargetSyntax::Fields)?,
         None => Target::Listed(name.to_owned()),
     };
     match (&target, resolved.action) {
@@ -97,7 +97,7 @@ fn read_target_from_overlay(
     let merged =
         state.merged_overlay(&resolved.id, &cluster.id).filter(|merged| merged.incident.to.target == target)?;
     let patch = state.files.read(merged.folder.join("backup-patch.yaml").ok()?.as_str()).ok()?;
-    let patch = yaml::documents(std::str::from_utf8(&patch).ok()?).ok()?.pop()?;
-    kept_target(&patch, &merged.incident, &cluster.id, has_name_clash)
+    let patch = yaml::parse_documents(std::str::from_utf8(&patch).ok()?).ok()?.pop()?;
+    target_from_patch(&patch, &merged.incident, &cluster.id, has_name_clash)
         .filter(|_| !cluster.backup.storages.contains_key(target))
 }

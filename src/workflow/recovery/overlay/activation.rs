@@ -9,12 +9,14 @@ use super::editor::{ActivatedCluster, PlannedOverlay, RootEditor};
 use super::overriding_field::explain_mismatch;
 use super::removal::remove_overlay;
 use crate::builder::Extent;
-use crate::failure::{Kind, kind_of, refused};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::Files as _;
 use crate::model::cluster::Cluster;
 use crate::model::path::RepoPath;
 use crate::model::yaml::has_same_values;
-use crate::render::overlay::{ActivationMethod, FILES, Overlay, Site, patch_target, render};
+use crate::render::overlay::{
+    ActivationMethod, OVERLAY_FILES, Overlay, OverlayPlacement, patch_target, render_overlay,
+};
 use crate::render::proof::Mismatch;
 use crate::render::yaml_edit;
 use crate::suggestion::{Hint, placeholder};
@@ -155,7 +157,7 @@ impl RootEditor<'_> {
 
         let has_fallback = candidate.method == ActivationMethod::Component || candidate.keeps_position;
         let reject_or_fail = |error: anyhow::Error| {
-            if has_fallback && kind_of(&error) == Kind::Refused {
+            if has_fallback && kind_of(&error) == FailureKind::Refused {
                 Ok(AttemptOutcome::Rejected(Rejection::Unrenderable(error.root_cause().to_string())))
             } else {
                 Err(error)
@@ -191,11 +193,11 @@ impl RootEditor<'_> {
     ) -> anyhow::Result<Option<FileChanges>> {
         let PlannedOverlay { plan, folder, .. } = planned;
         let incident = plan.incident.as_ref().context("the plan was refused")?;
-        let cluster_name = plan.cluster.id.short();
+        let cluster_name = plan.cluster.id.namespaced_name();
         let spec_changes = self.restore_variables(plan, &patch_input.backup.value)?;
         let render_with = |target| {
-            let site = Site { root: &plan.cluster.id.root, folder, shown: &cluster_name, target };
-            render(&site, incident, &spec_changes, patch_input, candidate.method)
+            let site = OverlayPlacement { root: &plan.cluster.id.root, folder, cluster_name: &cluster_name, target };
+            render_overlay(&site, incident, &spec_changes, patch_input, candidate.method)
         };
         let kustomization = &self.root.kustomization;
         let prior_changes = if candidate.keeps_position { changes } else { &without_overlay };
@@ -204,17 +206,21 @@ impl RootEditor<'_> {
         // A merged overlay whose target has the plain namespace is not changed for that reason alone.
         let is_merged = |overlay: &Overlay| match candidate.method {
             ActivationMethod::Component => self.has_files(overlay),
-            ActivationMethod::Append => yaml_edit::insert(&bytes, &overlay.item).is_ok_and(|edited| edited == bytes),
+            ActivationMethod::Append => {
+                yaml_edit::insert_item(&bytes, &overlay.item).is_ok_and(|edited| edited == bytes)
+            }
         };
-        let exact =
-            candidate.keeps_position.then(|| render_with(patch_target(&patch_input.carrier.object))).transpose()?;
+        let exact = candidate
+            .keeps_position
+            .then(|| render_with(patch_target(&patch_input.backup_source.object)))
+            .transpose()?;
         let overlay = match exact {
             Some(overlay) if is_merged(&overlay) => overlay,
             _ => render_with(self.choose_target(patch_input))?,
         };
 
-        let edited =
-            yaml_edit::insert(&bytes, &overlay.item).with_context(|| format!("failed to edit `{kustomization}`"))?;
+        let edited = yaml_edit::insert_item(&bytes, &overlay.item)
+            .with_context(|| format!("failed to edit `{kustomization}`"))?;
         if candidate.keeps_position && edited != bytes {
             return Ok(None);
         }
@@ -251,7 +257,7 @@ impl RootEditor<'_> {
     /// Refuses to overwrite a file in the overlay's folder that leeward did not write.
     fn refuse_occupied(&self, folder: &RepoPath, without_overlay: &FileChanges) -> anyhow::Result<()> {
         let files = with_changes(self.files, without_overlay);
-        for name in FILES {
+        for name in OVERLAY_FILES {
             let path = folder.join(name)?;
             if files.entry(path.as_str())?.is_some() {
                 let message = format!("`{path}` already exists, and leeward did not write it");

@@ -1,7 +1,7 @@
 //! The state for editing one root. Adding an overlay and cleaning one up both use it to build and check their result.
 
 use super::proof::prove_plans;
-use crate::builder::{Builder, Built, Extent};
+use crate::builder::{BuildOutput, Builder, Extent};
 use crate::kustomize::files::Files;
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
@@ -60,10 +60,10 @@ impl RootEditor<'_> {
         &self,
         plan: &ClusterPlan,
         method: Option<ActivationMethod>,
-        built: &Built,
+        built: &BuildOutput,
     ) -> ActivatedCluster {
-        let find_yaml_and_secrets = |built: &Built| {
-            let found = built.objects.iter().find(|built| built.object.id == plan.cluster.carrier.object);
+        let find_yaml_and_secrets = |built: &BuildOutput| {
+            let found = built.objects.iter().find(|built| built.object.id == plan.cluster.backup_source.object);
             found.map(|built| (built.text.clone(), secret_values(&built.object.value))).unwrap_or_default()
         };
         let (before, mut secrets) = find_yaml_and_secrets(&self.root.built.built);
@@ -73,15 +73,15 @@ impl RootEditor<'_> {
     }
 
     /// Checks that `built` differs from the base exactly as the plans of `overlays` require.
-    pub(crate) fn prove_build(&self, overlays: &[PlannedOverlay], built: &Built) -> Result<(), Box<Mismatch>> {
+    pub(crate) fn prove_build(&self, overlays: &[PlannedOverlay], built: &BuildOutput) -> Result<(), Box<Mismatch>> {
         prove_plans(&overlays.iter().map(|overlay| overlay.plan).collect::<Vec<_>>(), &self.root.built.built, built)
     }
 
     /// Builds the root with `changes`. A whole build also gets the controller's namespace and variables.
-    pub(crate) fn build(&self, changes: &FileChanges, extent: Extent) -> anyhow::Result<Built> {
+    pub(crate) fn build(&self, changes: &FileChanges, extent: Extent) -> anyhow::Result<BuildOutput> {
         let files = with_changes(self.files, changes);
         let root = &self.root.built.root;
         let built = self.builder.build(&files, &root.path, root.restrictor, extent)?;
-        Ok(if extent == Extent::Whole { built.applied(root) } else { built })
+        Ok(if extent == Extent::Whole { built.with_flux_changes(root) } else { built })
     }
 }

@@ -6,15 +6,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::editor::{PlannedRoot, RootEditor};
 use super::removal::deactivate_overlay;
 use crate::builder::Extent;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{FoundIncident, Incident, Stage};
 use crate::plan::{Plan, find_returned_schedule, repair_command};
-use crate::render::overlay::{ActivationMethod, FILES};
+use crate::render::overlay::{ActivationMethod, OVERLAY_FILES};
 use crate::render::rebase::rebase_patch;
-use crate::render::yaml_edit::{self, Item};
-use crate::verify::missing;
+use crate::render::yaml_edit::{self, KustomizationItem};
+use crate::verify::find_missing_change;
 use crate::workflow::incidents::branch_name;
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::base::root::read_clusters;
@@ -29,9 +29,9 @@ pub(crate) struct IneffectiveOverlays(BTreeMap<ClusterId, IneffectiveOverlay>);
 struct IneffectiveOverlay {
     finding: Finding,
     /// The backup spec that the base builds.
-    actual: Backup,
+    actual: BackupSpec,
     /// The backup spec with the overlay in effect, if the requested stage continues from it.
-    intended: Option<Backup>,
+    intended: Option<BackupSpec>,
 }
 
 impl IneffectiveOverlays {
@@ -67,7 +67,7 @@ impl IneffectiveOverlays {
 /// Returns the merged incidents whose overlay an open branch repairs without changing their `incident.yaml`.
 pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> anyhow::Result<Vec<&'a Incident>> {
     let BaseState { repository, base, .. } = state;
-    let Some(tip) = state.branches.tips.get(branch) else { return Ok(Vec::new()) };
+    let Some(tip) = state.branches.open_tips.get(branch) else { return Ok(Vec::new()) };
     let Some(fork) = repository.merge_base(tip, &base.commit)? else { return Ok(Vec::new()) };
 
     // After a squash merge, the base has the changes but not the commit.
@@ -76,12 +76,14 @@ pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> a
     let is_pending = |path: &str| proposed.contains(path) && unmerged.contains(path);
 
     let is_repaired = |FoundIncident { folder, incident }: &&FoundIncident| {
-        let changes_overlay = || FILES.iter().any(|name| is_pending(&format!("{folder}/{name}")));
+        let changes_overlay = || OVERLAY_FILES.iter().any(|name| is_pending(&format!("{folder}/{name}")));
         let changes_root =
             || state.kustomization(&incident.cluster.id().root).is_ok_and(|file| is_pending(file.as_str()));
         branch == branch_name(&incident.id, incident.stage)
             && !proposed.contains(&format!("{folder}/incident.yaml"))
-            && state.find_cluster(incident).is_none_or(|cluster| missing(incident, &cluster.backup).is_some())
+            && state
+                .find_cluster(incident)
+                .is_none_or(|cluster| find_missing_change(incident, &cluster.backup).is_some())
             && (changes_overlay() || changes_root())
     };
     Ok(state.incidents.iter().filter(is_repaired).map(|overlay| &overlay.incident).collect())
@@ -90,9 +92,9 @@ pub(crate) fn find_proposed_repairs<'a>(state: &'a BaseState, branch: &str) -> a
 fn inspect_overlay(state: &BaseState, requested: &ResolvedIncident, cluster: &Cluster) -> Option<IneffectiveOverlay> {
     let overlay = state.merged_overlay(&requested.id, &cluster.id)?;
     let incident = &overlay.incident;
-    let reason = missing(incident, &cluster.backup)?;
+    let reason = find_missing_change(incident, &cluster.backup)?;
     let history: Vec<Incident> = state.incidents_of(&cluster.id).iter().map(|other| other.incident.clone()).collect();
-    if history.iter().any(|later| later.opened_at > incident.opened_at && later.starts_at(incident)) {
+    if history.iter().any(|later| later.opened_at > incident.opened_at && later.affects_target_of(incident)) {
         return None;
     }
 
@@ -101,7 +103,7 @@ fn inspect_overlay(state: &BaseState, requested: &ResolvedIncident, cluster: &Cl
     if requested.stage == Stage::Cleanup {
         let has_returned = find_returned_schedule(incident, &actual, &history).is_some();
         let level = if has_returned { Level::Refuse } else { Level::Warn };
-        let finding = Finding::of(FINDING_ID, level, format!("{message}; a cleanup makes that permanent"));
+        let finding = Finding::new(FINDING_ID, level, format!("{message}; a cleanup makes that permanent"));
         return Some(IneffectiveOverlay { finding: finding.hint(repair_command(incident)), actual, intended: None });
     }
 
@@ -123,7 +125,7 @@ fn inspect_overlay(state: &BaseState, requested: &ResolvedIncident, cluster: &Cl
 }
 
 /// Builds a cluster with the patch of its overlay applied last. Returns `None` if that does not restore the effect.
-fn build_with_overlay(state: &BaseState, overlay: &FoundIncident, id: &ClusterId) -> Option<Backup> {
+fn build_with_overlay(state: &BaseState, overlay: &FoundIncident, id: &ClusterId) -> Option<BackupSpec> {
     let built = state.root(&id.root).ok()?;
     let kustomization = state.kustomization(&id.root).ok()?;
     let root = PlannedRoot { built, kustomization: kustomization.clone(), reader_count: 1, overlays: Vec::new() };
@@ -138,12 +140,12 @@ fn build_with_overlay(state: &BaseState, overlay: &FoundIncident, id: &ClusterId
         changes.insert(file, Some(patch));
     }
 
-    let [_, path] = overlay.items();
-    let item = Item { path, target: Some(editor.choose_target(&patch_input)) };
-    let edited = yaml_edit::insert(&read_with_changes(state.files, &kustomization, &changes).ok()?, &item).ok()?;
+    let [_, path] = overlay.activation_entries();
+    let item = KustomizationItem { path, target: Some(editor.choose_target(&patch_input)) };
+    let edited = yaml_edit::insert_item(&read_with_changes(state.files, &kustomization, &changes).ok()?, &item).ok()?;
     changes.insert(kustomization, Some(edited));
 
     let result = editor.build(&changes, Extent::Whole).ok()?;
     let cluster = read_clusters(&built.root, &result).ok()?.into_iter().find(|cluster| cluster.id == *id)?;
-    missing(&overlay.incident, &cluster.backup).is_none().then_some(cluster.backup)
+    find_missing_change(&overlay.incident, &cluster.backup).is_none().then_some(cluster.backup)
 }

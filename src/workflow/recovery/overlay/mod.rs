@@ -88,7 +88,7 @@ fn check_changed_paths(state: &BaseState, plan: &Plan, changes: &FileChanges) ->
         }
     }
     let is_allowed =
-        |path: &&RepoPath| allowed.contains(path) || path.folders().any(|folder| allowed.contains(&folder));
+        |path: &&RepoPath| allowed.contains(path) || path.ancestors().any(|folder| allowed.contains(&folder));
     match changes.keys().find(|path| !is_allowed(path)) {
         Some(path) => Err(anyhow::anyhow!("internal error: `{path}` is outside of the overlay folders")),
         None => Ok(()),

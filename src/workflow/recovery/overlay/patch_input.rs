@@ -15,7 +15,7 @@ use crate::failure::Failure;
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::plan::{Change, ClusterPlan};
+use crate::plan::{BackupChange, ClusterPlan};
 use crate::render::overlay::{ActivationMethod, lenient_patch_target, patch_target};
 use crate::render::variables::Variables;
 use crate::render::yaml_edit::PatchTarget;
@@ -24,7 +24,7 @@ use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
 impl RootEditor<'_> {
     /// Returns the target of a new patch. It requires the namespace only if that tells clusters of the root apart.
     pub(crate) fn choose_target(&self, patch_input: &Cluster) -> PatchTarget {
-        let object = &patch_input.carrier.object;
+        let object = &patch_input.backup_source.object;
         let ids = self.root.built.built.objects.iter().map(|built| &built.object.id);
 
         // kustomize also matches the name that an object had before it got a prefix, a suffix or the value of a variable.
@@ -35,7 +35,7 @@ impl RootEditor<'_> {
     }
 
     /// Returns the changes of a plan with the Flux variables of `spec`, the backup spec that they will be applied to.
-    pub(crate) fn restore_variables(&self, plan: &ClusterPlan, spec: &Value) -> anyhow::Result<Vec<Change>> {
+    pub(crate) fn restore_variables(&self, plan: &ClusterPlan, spec: &Value) -> anyhow::Result<Vec<BackupChange>> {
         let incident = plan.incident.as_ref().context("the plan was refused")?;
         let substitution = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
         Ok(Variables { spec, substitution }.restore(&plan.changes, incident))
@@ -86,8 +86,9 @@ impl RootEditor<'_> {
         let namespace = read_field("namespace");
 
         let substitution = self.root.built.root.owners().find_map(|owner| owner.substitutes.as_ref());
-        let substitute =
-            |value: &str| substitution.map_or_else(|| value.to_owned(), |substitution| substitution.text(value));
+        let substitute = |value: &str| {
+            substitution.map_or_else(|| value.to_owned(), |substitution| substitution.apply_to_str(value))
+        };
         let mut owners = self.root.built.root.owners();
         let has_target_namespace =
             owners.any(|owner| owner.controller == Controller::Flux && owner.namespace.is_some());
@@ -114,7 +115,7 @@ fn read_unsubstituted(root: &RepoPath, object: &Object) -> Result<Cluster, Failu
     let variable =
         object.value.pointer_mut("/spec/backup/pitr/enabled").filter(|value| value.is_string()).map(Value::take);
 
-    let mut cluster = Cluster::unnamed(root, &object, None)?;
+    let mut cluster = Cluster::from_partial_object(root, &object, None)?;
     if let Some(variable) = variable {
         cluster.backup.value["pitr"]["enabled"] = variable;
     }

@@ -4,19 +4,23 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::builder::Built;
+use crate::builder::BuildOutput;
 use crate::model::incident::Stage;
 use crate::model::object::Object;
 use crate::plan::ClusterPlan;
-use crate::render::proof::{Claim, Mismatch, prove};
+use crate::render::proof::{Mismatch, ProofInput, prove};
 
 /// Checks that `built` differs from `base` exactly as the plans require.
-pub(crate) fn prove_plans(plans: &[&ClusterPlan], base: &Built, built: &Built) -> Result<(), Box<Mismatch>> {
+pub(crate) fn prove_plans(
+    plans: &[&ClusterPlan],
+    base: &BuildOutput,
+    built: &BuildOutput,
+) -> Result<(), Box<Mismatch>> {
     let declared: BTreeSet<String> = plans.iter().flat_map(|plan| declared_secrets(plan)).collect();
     let before: Vec<&Object> = base.objects.iter().map(|built| &built.object).collect();
     let after: Vec<&Object> = built.objects.iter().map(|built| &built.object).collect();
 
-    prove(&Claim { plans, before: &before, after: &after, declared: &declared })
+    prove(&ProofInput { plans, before: &before, after: &after, declared: &declared })
 }
 
 /// Returns the Secrets that the plan's storages refer to. The user named them, so the build need not contain them.

@@ -5,7 +5,7 @@ use anyhow::Context as _;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::incident::FoundIncident;
 use crate::model::path::RepoPath;
-use crate::render::overlay::FILES;
+use crate::render::overlay::OVERLAY_FILES;
 use crate::render::yaml_edit;
 use crate::workflow::recovery::changes::{FileChanges, read_with_changes};
 
@@ -17,7 +17,7 @@ pub(crate) fn remove_overlay(
     changes: &mut FileChanges,
 ) -> anyhow::Result<()> {
     deactivate_overlay(merged, kustomization, files, changes)?;
-    for name in FILES {
+    for name in OVERLAY_FILES {
         let path = merged.folder.join(name)?;
         if let Some(Entry::File { .. }) = files.entry(path.as_str())? {
             changes.insert(path, None);
@@ -35,8 +35,8 @@ pub(crate) fn deactivate_overlay(
 ) -> anyhow::Result<bool> {
     let mut text = read_with_changes(files, kustomization, changes)?;
     let mut was_active = false;
-    for item in overlay.items() {
-        let edited = yaml_edit::take_back(&text, &item)
+    for item in overlay.activation_entries() {
+        let edited = yaml_edit::remove_item(&text, &item)
             .with_context(|| format!("failed to take `{item}` out of `{kustomization}`"))?;
         was_active |= edited.is_some();
         text = edited.unwrap_or(text);

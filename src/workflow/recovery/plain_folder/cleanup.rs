@@ -8,9 +8,9 @@ use super::objects::PlainObjects;
 use super::{build_manifests, is_refusal, list_paths};
 use crate::builder::Extent;
 use crate::discovery::kustomization::Kustomization;
-use crate::discovery::{CreatedKustomization, Root, SurveyedTree};
+use crate::discovery::{CreatedKustomization, IndexedTree, Root};
 use crate::failure::refused;
-use crate::git::{Landing, Tree};
+use crate::git::{ChangeStatus, Tree};
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
 use crate::plan::Plan;
@@ -33,7 +33,7 @@ pub(crate) fn remove_created_kustomizations(
 
     let files = with_changes(state.files, &proven.changes);
     let paths = list_paths(&files, &RepoPath::default())?;
-    let cleaned = SurveyedTree::read(&files, &paths, &tree.remote_addresses()?)?;
+    let cleaned = IndexedTree::read(&files, &paths, &tree.remote_addresses()?)?;
 
     let mut findings = Vec::new();
     for file in created {
@@ -51,7 +51,7 @@ pub(crate) fn remove_created_kustomizations(
                     "`{file}`, which leeward created, stays: {reason:#}; \
                      a new manifest in `{folder}` is deployed only if `resources` lists it"
                 );
-                findings.push(Finding::warn("kustomization-stays", redact::text(&message)));
+                findings.push(Finding::warn("kustomization-stays", redact::url_credentials(&message)));
             }
             Err(error) => return Err(error),
         }
@@ -87,15 +87,16 @@ fn read_when_added(
     folder: &RepoPath,
     file: &RepoPath,
 ) -> anyhow::Result<Option<CreatedKustomization>> {
-    let landing = state.repository.landing(&state.base.commit, file.as_str(), plan.incident.as_str(), &|_| true)?;
-    let Landing::Stands { commit, merge } = landing else { return Ok(None) };
+    let landing =
+        state.repository.change_status(&state.base.commit, file.as_str(), plan.incident.as_str(), &|_| true)?;
+    let ChangeStatus::Merged { commit, merge } = landing else { return Ok(None) };
     let Some(commit) = merge.or(commit) else { return Ok(None) };
 
     CreatedKustomization::read(&state.repository.tree(&commit)?, folder)
 }
 
 /// Refuses unless the folder of `file` deploys the same objects without that kustomization.
-fn check_removable(state: &BaseState, plan: &Plan, cleaned: &SurveyedTree<'_>, file: &RepoPath) -> anyhow::Result<()> {
+fn check_removable(state: &BaseState, plan: &Plan, cleaned: &IndexedTree<'_>, file: &RepoPath) -> anyhow::Result<()> {
     let files = cleaned.files();
     let folder = file.parent();
     let restrictor = state.root(&folder)?.root.restrictor;
@@ -115,7 +116,7 @@ fn check_removable(state: &BaseState, plan: &Plan, cleaned: &SurveyedTree<'_>, f
         return Err(has_settings().into());
     }
 
-    if let Some(reason) = &root.manifests_unsure {
+    if let Some(reason) = &root.manifests_ambiguity {
         return Err(refused(format!("leeward cannot tell what is applied without it, because {reason}")).into());
     }
     check_json_manifests(state, plan, &root, file)?;

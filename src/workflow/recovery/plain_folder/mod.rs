@@ -5,15 +5,15 @@ mod objects;
 
 use super::base::BaseState;
 use super::changes::{FileChanges, with_changes};
-use crate::builder::{Builder, Built, Extent};
-use crate::discovery::kustomization::{NAMES, in_folder};
-use crate::discovery::{Root, SurveyedTree, incidents, resolve};
-use crate::failure::{Kind, kind_of, refused};
+use crate::builder::{BuildOutput, Builder, Extent};
+use crate::discovery::kustomization::{NAMES, find_in_folder};
+use crate::discovery::{IndexedTree, Root, find_incident_files, resolve};
+use crate::failure::{FailureKind, kind_of, refused};
 use crate::kustomize::files::{Entry, Files};
 use crate::kustomize::restrict::Restrictor;
 use crate::model::finding::Finding;
 use crate::model::path::RepoPath;
-use crate::render::overlay::created_kustomization;
+use crate::render::overlay::render_new_kustomization;
 use objects::PlainObjects;
 
 /// Builds some manifests of a plain root, for reading. The result is no basis for a proposal.
@@ -25,9 +25,9 @@ pub fn build_manifests(
     root: &Root,
     manifests: &[RepoPath],
     builder: &Builder,
-) -> anyhow::Result<Built> {
+) -> anyhow::Result<BuildOutput> {
     if manifests.is_empty() {
-        return Ok(Built::default());
+        return Ok(BuildOutput::default());
     }
 
     let changes = render_kustomization(root, manifests)?;
@@ -40,10 +40,10 @@ pub(crate) fn build_branch_roots<'a>(
     roots: impl Iterator<Item = &'a Root> + Clone,
     remotes: &[String],
     builder: &Builder,
-) -> anyhow::Result<Vec<Built>> {
-    let is_plain = |root: &Root| matches!(in_folder(files, &root.path), Ok(None));
+) -> anyhow::Result<Vec<BuildOutput>> {
+    let is_plain = |root: &Root| matches!(find_in_folder(files, &root.path), Ok(None));
     let paths = roots.clone().any(is_plain).then(|| list_paths(files, &RepoPath::default())).transpose()?;
-    let discovered = paths.as_ref().map(|paths| SurveyedTree::read(files, paths, remotes)).transpose()?;
+    let discovered = paths.as_ref().map(|paths| IndexedTree::read(files, paths, remotes)).transpose()?;
 
     let build_root = |root: &Root| match &discovered {
         Some(discovered) if is_plain(root) => {
@@ -75,14 +75,14 @@ pub(crate) fn list_paths(files: &dyn Files, top: &RepoPath) -> anyhow::Result<Ve
 }
 
 fn render_kustomization(root: &Root, manifests: &[RepoPath]) -> anyhow::Result<FileChanges> {
-    let bytes = created_kustomization(&root.to_resource_entries(manifests))?;
+    let bytes = render_new_kustomization(&root.to_resource_entries(manifests))?;
     Ok(FileChanges::from([(root.path.join(NAMES[0])?, Some(bytes))]))
 }
 
 /// A new kustomization that builds exactly the objects in the manifests of a plain root.
 pub(crate) struct Conversion {
     pub changes: FileChanges,
-    pub built: Built,
+    pub built: BuildOutput,
 }
 
 /// Creates the kustomization of a plain root, and compares its build with the manifests themselves.
@@ -114,7 +114,7 @@ pub(crate) fn check_nested_incidents(files: &dyn Files, root: &Root) -> anyhow::
         let overlays = subfolder.join("recovery")?;
         if is_folder(subfolder)?
             && is_folder(&overlays)?
-            && !incidents(files, &list_paths(files, &overlays)?)?.is_empty()
+            && !find_incident_files(files, &list_paths(files, &overlays)?)?.is_empty()
         {
             let folder = &root.path;
             let message =
@@ -149,7 +149,7 @@ fn check_links(files: &dyn Files, root: &Root) -> anyhow::Result<()> {
 
 /// Returns whether an error is about the content of a folder, and not a failure to read or build.
 pub(crate) fn is_refusal(error: &anyhow::Error) -> bool {
-    kind_of(error) == Kind::Refused
+    kind_of(error) == FailureKind::Refused
 }
 
 /// Tells the approver how the new kustomizations among `changes` affect the way in which their folders are deployed.

@@ -7,12 +7,12 @@ use std::fmt;
 
 use serde_json::Value;
 
-use crate::builder::{Builder, Built, Extent};
+use crate::builder::{BuildOutput, Builder, Extent};
 use crate::discovery::{self, Controller, PathKind, Root};
 use crate::failure::{Failure, refused};
 use crate::kustomize::files::Files;
 use crate::kustomize::read_manifest;
-use crate::model::object::{Key, Object, ObjectId, below};
+use crate::model::object::{Object, ObjectId, UnversionedKey, child_pointer};
 use crate::model::path::RepoPath;
 
 /// kustomize leaves objects with this annotation out of a build.
@@ -20,7 +20,7 @@ const LOCAL_CONFIG: &str = "config.kubernetes.io/local-config";
 
 /// The objects that a controller applies from a plain folder.
 pub(crate) struct PlainObjects {
-    objects: BTreeMap<Key<String>, PlainObject>,
+    objects: BTreeMap<UnversionedKey<String>, PlainObject>,
     /// Whether only Flux deploys the folder. Flux passes plain manifests through kustomize too, so their values cannot
     /// differ from those of a kustomization that only lists them.
     is_flux_only: bool,
@@ -65,7 +65,7 @@ impl PlainObjects {
     }
 
     /// Returns the first difference from the build of a kustomization that only lists resources.
-    pub(crate) fn compare(mut self, built: &Built) -> Option<Difference> {
+    pub(crate) fn compare(mut self, built: &BuildOutput) -> Option<Difference> {
         for object in built.objects.iter().map(|built| &built.object) {
             let Some(plain) = self.objects.remove(&object.id.owned_key()) else {
                 return Some(Difference::OnlyInKustomization { id: object.id.clone() });
@@ -92,7 +92,7 @@ fn read_resource(files: &dyn Files, root: &Root, path: &RepoPath, builder: &Buil
         return Ok(built.objects.into_iter().map(|built| built.object).collect());
     }
 
-    let bytes = discovery::read(files, &target.real)?;
+    let bytes = discovery::read_build_input(files, &target.real)?;
     let documents = read_manifest(path.as_str(), &bytes).map_err(|error| refuse(error.to_string()))?;
     let objects: Vec<Object> = documents.into_iter().map(Object::new).collect();
 
@@ -116,7 +116,7 @@ fn find_changed_field(plain: &Value, built: &Value, pointer: &str) -> Option<Str
         _ if plain == built => None,
         (Value::Object(plain_fields), Value::Object(built_fields)) => {
             let keys: BTreeSet<&String> = plain_fields.keys().chain(built_fields.keys()).collect();
-            keys.into_iter().find_map(|key| find_changed_field(&plain[key], &built[key], &below(pointer, key)))
+            keys.into_iter().find_map(|key| find_changed_field(&plain[key], &built[key], &child_pointer(pointer, key)))
         }
         (Value::Array(plain), Value::Array(built)) if plain.len() == built.len() => (0..plain.len())
             .find_map(|index| find_changed_field(&plain[index], &built[index], &format!("{pointer}/{index}"))),

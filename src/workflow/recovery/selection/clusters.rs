@@ -11,7 +11,7 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
-use crate::model::name::nearest_cluster;
+use crate::model::name::closest_cluster_name;
 use crate::suggestion::{Hint, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
@@ -104,7 +104,7 @@ fn skip_clusters_without_kustomization(
         match state.missing_kustomization_error(&cluster.id.root) {
             None => selection.selected.push(cluster),
             Some(failure) if can_skip => {
-                let message = format!("`{}` is left out: {}", cluster.id, failure.fact);
+                let message = format!("`{}` is left out: {}", cluster.id, failure.message);
                 selection.findings.push(Finding { hint: failure.hint, ..Finding::warn("cluster-left-out", message) });
                 selection.left_out.push(cluster.id);
             }
@@ -148,20 +148,20 @@ fn find_named_clusters<'a>(state: &'a BaseState) -> Result<Option<Vec<&'a Cluste
 
 /// Finds a cluster in the base. If it is missing, the error explains why it may not have been discovered.
 fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Failure> {
-    let found = one_cluster(&state.clusters, Some(name));
-    if state.clusters.iter().any(|cluster| cluster.id.is_named(name)) {
+    let found = select_one_cluster(&state.clusters, Some(name));
+    if state.clusters.iter().any(|cluster| cluster.id.matches_selector(name)) {
         return found;
     }
-    if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.is_named(name)) {
+    if let Some(refusal) = refuse_unmanaged(state, |cluster| cluster.matches_selector(name)) {
         return Err(refusal);
     }
     if let Some(broken) = state.find_broken_root(name) {
         let failure = broken.failure();
-        let message = format!("cluster `{}` cannot be read: {}", name.escape_debug(), failure.fact);
-        return Err(Failure { fact: message, ..failure });
+        let message = format!("cluster `{}` cannot be read: {}", name.escape_debug(), failure.message);
+        return Err(Failure { message, ..failure });
     }
     found.map_err(|failure| {
-        mention_unmanaged(state, Failure { fact: failure.fact + &unreadable_suffix(state), ..failure })
+        mention_unmanaged(state, Failure { message: failure.message + &unreadable_suffix(state), ..failure })
     })
 }
 
@@ -169,8 +169,7 @@ fn find_by_name<'a>(state: &'a BaseState, name: &str) -> Result<&'a Cluster, Fai
 ///
 /// # Errors
 /// Refuses unless exactly one cluster matches, and lists the candidates.
-// RENAME: select_one_cluster
-pub fn one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'a Cluster, Failure> {
+pub fn select_one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'a Cluster, Failure> {
     if clusters.is_empty() {
         return Err(
             refused("no `PerconaXtraDBCluster` in any root of the base").hint(Hint::flag("--base", placeholder("REV")))
@@ -178,7 +177,7 @@ pub fn one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'
     }
 
     let matching: Vec<&Cluster> =
-        clusters.iter().filter(|cluster| name.is_none_or(|name| cluster.id.is_named(name))).collect();
+        clusters.iter().filter(|cluster| name.is_none_or(|name| cluster.id.matches_selector(name))).collect();
     let problem = match (matching.as_slice(), name) {
         ([only], _) => return Ok(only),
         ([], Some(name)) => format!("no cluster `{}`", name.escape_debug()),
@@ -191,7 +190,7 @@ pub fn one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'
     let ids: Vec<String> = candidates.iter().map(|cluster| cluster.id.to_string()).collect();
     let ids: Vec<&str> = ids.iter().map(String::as_str).collect();
     let suggested = match name {
-        Some(name) if is_unknown => nearest_cluster(name, &ids).unwrap_or(ids[0]),
+        Some(name) if is_unknown => closest_cluster_name(name, &ids).unwrap_or(ids[0]),
         _ => ids[0],
     };
     Err(refused(format!("{problem}: there are `{}`", ids.join("`, `"))).hint(Hint::flag("--cluster", suggested)))
@@ -200,5 +199,5 @@ pub fn one_cluster<'a>(clusters: &'a [Cluster], name: Option<&str>) -> Result<&'
 /// Lists the unreadable kustomizations, which may hide clusters, for the end of an error message.
 fn unreadable_suffix(state: &BaseState) -> String {
     let unreadable = state.findings.iter().filter(|finding| finding.id == "kustomization-unreadable");
-    unreadable.flat_map(|finding| ["; ", &finding.fact]).collect()
+    unreadable.flat_map(|finding| ["; ", &finding.message]).collect()
 }

@@ -10,27 +10,26 @@ use crate::failure::{Failure, refused};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
 use crate::model::incident::Action;
-use crate::plan::endpoint_of;
-use crate::redact::{self, masked_lines};
+use crate::plan::storage_endpoint;
+use crate::redact::{self, redact_lines};
 use crate::report::{ClockReport, DiagnosisReport};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::workflow::recovery::base::BaseState;
 
 /// A diagnosis from a file, with secrets redacted.
-// RENAME: SavedDiagnosis
-pub struct Diagnosis(DiagnosisReport);
+pub struct SavedDiagnosis(DiagnosisReport);
 
 /// Redacts every string. The file is untrusted, and its text ends up in Git and in pull requests.
 fn redact_strings(value: &mut Value) {
     match value {
-        Value::String(text) => *text = masked_lines(text),
+        Value::String(text) => *text = redact_lines(text),
         Value::Array(items) => items.iter_mut().for_each(redact_strings),
         Value::Object(fields) => fields.values_mut().for_each(redact_strings),
         _ => {}
     }
 }
 
-impl Diagnosis {
+impl SavedDiagnosis {
     /// Returns the command that prints a diagnosis in the expected format.
     pub fn source_command() -> SuggestedCommand {
         SuggestedCommand::leeward(Subcommand::Diagnose).flag("--log", placeholder("FILE")).flag("--format", "json")
@@ -75,7 +74,7 @@ impl Diagnosis {
     /// Returns one sentence with the cause, the confidence and the first line of evidence.
     pub(crate) fn summarize(&self) -> String {
         let leading = &self.0.leading;
-        let line = leading.evidence.first().map(|citation| format!(", {}: {}", citation.at(), citation.text));
+        let line = leading.evidence.first().map(|citation| format!(", {}: {}", citation.position(), citation.text));
         format!("diagnosed {} ({}){}", self.cause(), leading.confidence.as_str(), line.unwrap_or_default())
     }
 
@@ -116,7 +115,7 @@ impl Diagnosis {
 
 /// Warns if a diagnosis is about a different cluster, storage or endpoint than the run.
 pub(crate) fn check_diagnosis_subject(
-    diagnosis: &Diagnosis,
+    diagnosis: &SavedDiagnosis,
     state: &BaseState,
     selected: &[SelectedCluster],
 ) -> Option<Finding> {
@@ -129,7 +128,7 @@ pub(crate) fn check_diagnosis_subject(
     let warn = |diagnosed: &str, planned: &str| {
         let message = format!(
             "the diagnosis is about {}, not about {planned}: it does not support this plan",
-            redact::text(diagnosed)
+            redact::url_credentials(diagnosed)
         );
         Finding::warn("diagnosis-foreign", message).hint(hint.clone())
     };
@@ -142,7 +141,7 @@ pub(crate) fn check_diagnosis_subject(
         return Some(warn(&diagnosed, &format!("`{}`", state.display_name(&first.id))));
     }
     let find_endpoint = |selected_cluster: &SelectedCluster, storage: &str| {
-        state.cluster(&selected_cluster.id).and_then(|cluster| endpoint_of(cluster, storage))
+        state.cluster(&selected_cluster.id).and_then(|cluster| storage_endpoint(cluster, storage))
     };
     if subject.storages.is_empty() {
         let host = diagnosis.0.leading.endpoint.as_ref()?;
@@ -177,5 +176,5 @@ fn is_host_of(host: &str, endpoint: &str) -> bool {
 /// Returns whether `text` names the cluster. If Git has no namespace for the cluster, any namespace matches.
 fn matches_name(cluster: &ClusterId, text: &str) -> bool {
     let name = text.rsplit(['/', ':']).next().unwrap_or(text);
-    cluster.is_named(text) || (cluster.namespace.is_none() && cluster.name == name)
+    cluster.matches_selector(text) || (cluster.namespace.is_none() && cluster.name == name)
 }

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use jiff::Timestamp;
 
 use super::clusters::SelectedCluster;
-use super::diagnosis::{Diagnosis, check_diagnosis_subject};
+use super::diagnosis::{SavedDiagnosis, check_diagnosis_subject};
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, Cause, ClusterName, Incident, Stage};
+use crate::model::incident::{Action, Incident, IncidentCause, IncidentCluster, Stage};
 use crate::model::name::IncidentId;
 use crate::model::target::Target;
 use crate::model::target_entry::TargetType;
-use crate::plan::{endpoint_of, incident_id, open_incident};
+use crate::plan::{find_open_incident, generate_incident_id, storage_endpoint};
 use crate::report::ClockReport;
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::incidents::branch_name;
@@ -30,7 +30,7 @@ pub(crate) struct ResolvedIncident {
     pub stage: Stage,
     /// In RFC 3339 format.
     pub opened_at: String,
-    pub cause: Cause,
+    pub cause: IncidentCause,
     /// The deadlines from the diagnosis, if there is one.
     pub clock: Vec<ClockReport>,
     /// Findings about incidents that were open before this run.
@@ -57,15 +57,15 @@ pub(crate) fn resolve_incident(
     let is_candidate = |incident: &&Incident| is_same_failure(incident, &storages) && !is_over(incident);
     let open = match &state.request.incident.id {
         Some(id) => known.iter().find(|incident| incident.id == *id),
-        None => open_incident(known.iter().filter(is_candidate), action, &endpoint),
+        None => find_open_incident(known.iter().filter(is_candidate), action, &endpoint),
     };
     let requested_id = state.request.incident.id.as_deref().map(IncidentId::parse).transpose()?;
-    let mut taken_ids = branches.taken.clone();
+    let mut taken_ids = branches.used_ids.clone();
     taken_ids.extend(known.iter().map(|incident| incident.id.clone()));
     let id = match (requested_id, open) {
         (Some(id), _) => id,
         (None, Some(open)) => IncidentId::parse(&open.id)?,
-        (None, None) => incident_id(&selected[0].storage, now, &taken_ids)?,
+        (None, None) => generate_incident_id(&selected[0].storage, now, &taken_ids)?,
     };
     if let Some(open) = open.filter(|open| open.action != action) {
         let message = format!("incident `{id}` is a {}, not a {}", open.action.as_str(), action.as_str());
@@ -84,7 +84,7 @@ pub(crate) fn resolve_incident(
         None => now.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
     };
     let cause = resolve_cause(state.request, open);
-    let clock = diagnosis.map(Diagnosis::clock).unwrap_or_default();
+    let clock = diagnosis.map(SavedDiagnosis::clock).unwrap_or_default();
     Ok(ResolvedIncident { id, action, stage: state.request.incident.stage, opened_at, cause, clock, findings, known })
 }
 
@@ -110,13 +110,13 @@ pub(crate) fn no_merged_incident_error() -> Failure {
 }
 
 /// Returns the cause from the request's diagnosis and reason, or else the one that the open incident recorded.
-fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> Cause {
+fn resolve_cause(request: &RecoveryRequest, open: Option<&Incident>) -> IncidentCause {
     let recorded = open.map(|open| open.cause.clone()).unwrap_or_default();
     let diagnosed = request.diagnosis.as_ref().map(|diagnosis| sanitize_line(&diagnosis.summarize()));
     let given = request.incident.reason.as_deref().map(sanitize_line);
     let has_new_reason = given.is_some() || diagnosed.is_some();
     let reasons: Vec<String> = given.into_iter().chain(diagnosed).filter(|reason| !reason.is_empty()).collect();
-    Cause {
+    IncidentCause {
         name: request.diagnosis.as_ref().map_or(recorded.name, |diagnosis| diagnosis.cause().to_owned()),
         reason: if has_new_reason { reasons.join("; ") } else { recorded.reason },
     }
@@ -132,14 +132,14 @@ fn refuse_dropping_clusters(state: &BaseState, id: &IncidentId, selected: &[Sele
     let branch = &branch_name(id.as_str(), state.request.incident.stage);
     let proposed = state.branches.open.iter().filter(|(name, _)| name == branch).map(|(_, incident)| incident);
     let ids: BTreeSet<ClusterId> =
-        selected.iter().flat_map(|selected_cluster| ClusterName::matching_ids(&selected_cluster.id)).collect();
+        selected.iter().flat_map(|selected_cluster| IncidentCluster::matching_ids(&selected_cluster.id)).collect();
     // A deleted cluster needs no recovery. Its absence is certain only if all roots were read.
     let still_exists = |incident: &&Incident| !state.has_all_roots || state.find_cluster(incident).is_some();
     let dropped: Vec<String> = proposed
         .chain(find_proposed_repairs(state, branch)?)
         .filter(|incident| !ids.contains(&incident.cluster.id()))
         .filter(still_exists)
-        .map(|incident| incident.cluster.shown())
+        .map(|incident| incident.cluster.to_selector())
         .collect();
     if dropped.is_empty() {
         return Ok(());
@@ -187,7 +187,7 @@ fn describe_open_incidents(known: &[Incident], open: Option<&Incident>, endpoint
 pub(crate) fn known_action(state: &BaseState, selected: &[SelectedCluster]) -> Option<Action> {
     let IncidentOptions { action, id, stage, .. } = &state.request.incident;
     let is_candidate =
-        |incident: &&Incident| id.is_some() || *stage != Stage::Protect && incident.cluster.names(&selected[0].id);
+        |incident: &&Incident| id.is_some() || *stage != Stage::Protect && incident.cluster.matches_id(&selected[0].id);
     let find_incident = || state.candidate_incidents().into_iter().find(is_candidate);
     action.or_else(|| find_incident().map(|incident| incident.action))
 }
@@ -208,7 +208,7 @@ pub(crate) fn target_action(state: &BaseState, cluster: &Cluster) -> Option<Acti
 /// Returns the endpoint of the failed storage. Ignores clusters without that storage, which the planner refuses later.
 pub(crate) fn find_failed_endpoint(state: &BaseState, selected: &[SelectedCluster]) -> anyhow::Result<String> {
     let find_endpoint = |selected_cluster: &SelectedCluster| {
-        endpoint_of(state.cluster(&selected_cluster.id)?, &selected_cluster.storage)
+        storage_endpoint(state.cluster(&selected_cluster.id)?, &selected_cluster.storage)
     };
     let mut endpoints: Vec<String> = selected.iter().filter_map(find_endpoint).collect();
     endpoints.sort();

@@ -10,8 +10,8 @@ use super::unmanaged::mention_unmanaged;
 use crate::failure::{Failure, refused, usage};
 use crate::model::cluster::{Cluster, ClusterId};
 use crate::model::incident::Stage;
-use crate::model::name::nearest;
-use crate::plan::endpoint_of;
+use crate::model::name::closest_name;
+use crate::plan::storage_endpoint;
 use crate::suggestion::{ArgumentValue, Arguments, Hint, Subcommand, SuggestedCommand};
 use crate::workflow::recovery::base::BaseState;
 use crate::workflow::recovery::request::IncidentOptions;
@@ -38,7 +38,7 @@ impl Outage {
     /// Looks up a storage by name. It has to have the same endpoint in all clusters.
     pub(crate) fn from_name(state: &BaseState, storage: &str) -> Result<Self, Failure> {
         let mut endpoints: Vec<String> =
-            state.clusters.iter().filter_map(|cluster| endpoint_of(cluster, storage)).collect();
+            state.clusters.iter().filter_map(|cluster| storage_endpoint(cluster, storage)).collect();
         endpoints.sort();
         endpoints.dedup();
         match endpoints.as_slice() {
@@ -49,7 +49,7 @@ impl Outage {
                     "storage `{storage}` has different endpoints in different clusters: `{}`",
                     several.join("`, `")
                 );
-                let has_storage = |cluster: &&Cluster| endpoint_of(cluster, storage).is_some();
+                let has_storage = |cluster: &&Cluster| storage_endpoint(cluster, storage).is_some();
                 let first = state.clusters.iter().find(has_storage).map(|cluster| cluster.id.to_string());
                 Err(refused(message).hint(Hint::flag("--cluster", first.unwrap_or_default())))
             }
@@ -69,7 +69,7 @@ impl Outage {
         let usages = rank_endpoints(clusters);
         let outages: Vec<Self> = usages.iter().map(EndpointUsage::to_outage).collect();
         let Some(first) = outages.first() else {
-            let name = clusters.first().map(|cluster| cluster.id.short()).unwrap_or_default();
+            let name = clusters.first().map(|cluster| cluster.id.namespaced_name()).unwrap_or_default();
             return Err(mention_unmanaged(
                 state,
                 refused(format!("`{name}` lists no storage: there are no backups to move")),
@@ -107,7 +107,7 @@ impl Outage {
             .into_iter()
             .map(|merged| &merged.incident)
             .find(|incident| requested_id == Some(&*incident.id) || incident.from.endpoint == *endpoint)?;
-        incident.old_homes().into_iter().next()
+        incident.original_storages().into_iter().next()
     }
 }
 
@@ -154,7 +154,7 @@ fn outage_of_open_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<O
         // A failback undoes a chain of incidents from its start. Other stages continue at its end.
         let suggested = match state.request.incident.stage {
             Stage::Failback => open.iter().min_by_key(|incident| &incident.opened_at),
-            _ => open.iter().find(|incident| !state.incidents_in_base().any(|later| later.moved_on_from(incident))),
+            _ => open.iter().find(|incident| !state.incidents_in_base().any(|later| later.supersedes(incident))),
         };
         return Err(usage("several incidents are open").hint(Hint::flag("--incident", &suggested.unwrap_or(first).id)));
     }
@@ -162,7 +162,7 @@ fn outage_of_open_incident(state: &BaseState, clusters: &[&Cluster]) -> Result<O
         return Ok(None);
     }
     let endpoint = Some(first.from.endpoint.clone());
-    Ok(first.old_homes().into_iter().next().map(|storage| Outage { storage, endpoint }))
+    Ok(first.original_storages().into_iter().next().map(|storage| Outage { storage, endpoint }))
 }
 
 /// Returns the storages that clusters back up to, one for each endpoint, the one with the most schedules first.
@@ -209,5 +209,5 @@ fn unknown_storage_error(state: &BaseState, storage: &str) -> Failure {
         return refused("no cluster lists a storage: there are no backups to move");
     }
     let message = format!("no storage `{}`; the clusters have `{}`", storage.escape_debug(), names.join("`, `"));
-    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(nearest(storage, names), "NAME")))
+    refused(message).hint(Hint::flag("--storage", ArgumentValue::known_or(closest_name(storage, names), "NAME")))
 }

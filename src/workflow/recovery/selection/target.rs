@@ -106,7 +106,7 @@ fn suitable_targets(
     let names: BTreeSet<&String> =
         state.config.targets.keys().chain(clusters.iter().filter_map(cluster_targets).flatten()).collect();
     let is_suitable = |entry: &&TargetEntry| {
-        entry.r#type == target_type && entry.location().is_none_or(|endpoint| endpoint != failed_endpoint)
+        entry.r#type == target_type && entry.canonical_endpoint().is_none_or(|endpoint| endpoint != failed_endpoint)
     };
     let mut targets = Vec::new();
     for name in names {
@@ -127,7 +127,7 @@ fn find_configured_target<'a>(state: &'a BaseState, cluster: &Cluster, name: &st
 }
 
 fn describe_target(entry: &TargetEntry) -> String {
-    match (entry.location(), &entry.size) {
+    match (entry.canonical_endpoint(), &entry.size) {
         (Some(endpoint), _) => endpoint,
         (None, Some(size)) => format!("a volume of {size} for each backup"),
         (None, None) => String::new(),

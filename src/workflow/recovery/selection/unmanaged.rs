@@ -27,7 +27,7 @@ pub(crate) fn refuse_unmanaged(state: &BaseState, filter: impl Fn(&UnmanagedClus
 /// Adds the clusters that leeward cannot change to a failure to select clusters: the user may mean one of them.
 pub(crate) fn mention_unmanaged(state: &BaseState, mut failure: Failure) -> Failure {
     if let Some(refusal) = refuse_unmanaged(state, |_| true) {
-        failure.fact = format!("{}; {}", failure.fact, refusal.fact);
+        failure.message = format!("{}; {}", failure.message, refusal.message);
         failure.hint = failure.hint.or(refusal.hint);
     }
     failure
@@ -35,7 +35,8 @@ pub(crate) fn mention_unmanaged(state: &BaseState, mut failure: Failure) -> Fail
 
 /// Names each cluster with its files.
 pub(crate) fn list_clusters(clusters: &[&UnmanagedCluster]) -> String {
-    let descriptions: BTreeSet<String> = clusters.iter().map(|cluster| redact::text(&cluster.to_string())).collect();
+    let descriptions: BTreeSet<String> =
+        clusters.iter().map(|cluster| redact::url_credentials(&cluster.to_string())).collect();
     Vec::from_iter(descriptions).join("; ")
 }
 

@@ -107,7 +107,7 @@ fn keys_are_read_from_secrets_only_with_read_secrets() {
     let live = cluster_with_endpoint(&storage.endpoint()).with_route(SECRET_PATH, Response::json(200, &secret));
     let api = live.start_api();
     diagnose_with_probes(&api, &[]);
-    assert!(!api.was_asked("/secrets"));
+    assert!(!api.received("/secrets"));
     assert_eq!(storage.count_requests(uses_key), 0);
 
     let run = diagnose_with_probes(&api, &["--read-secrets", "--save", "bundle"]);

@@ -12,7 +12,7 @@ pub(crate) mod state;
 
 use std::sync::{Arc, Mutex};
 
-use leeward::forge::{Draft, Forge, Kept, Kind, Past};
+use leeward::forge::{Forge, ForgeKind, PullRequestOutcome, PullRequestSpec, ReopenPolicy};
 use serde_json::Value;
 
 use crate::forge::fake::state::{ForgeState, ResponseOverride, StoredPull};
@@ -20,20 +20,20 @@ use crate::forge::fixture::{ALL_KINDS, CANARY, connect, marker};
 use crate::support::http::{Request, Response, Server};
 
 pub(crate) struct FakeForge {
-    pub(crate) kind: Kind,
+    pub(crate) kind: ForgeKind,
     pub(crate) server: Server,
     state: Arc<Mutex<ForgeState>>,
 }
 
 impl FakeForge {
     /// Starts an empty forge that serves only the REST API.
-    pub(crate) fn new(kind: Kind) -> Self {
+    pub(crate) fn new(kind: ForgeKind) -> Self {
         Self::with_git_handler(kind, |_| Response::Disconnect)
     }
 
     /// Starts an empty forge that passes fetches and pushes to `git_handler`.
     pub(crate) fn with_git_handler(
-        kind: Kind,
+        kind: ForgeKind,
         git_handler: impl Fn(&Request) -> Response + Send + Sync + 'static,
     ) -> Self {
         let state = Arc::new(Mutex::new(ForgeState::default()));
@@ -59,8 +59,8 @@ impl FakeForge {
     }
 
     /// Opens or updates the pull request with a new client and default options, as one run of leeward does.
-    pub(crate) fn open_or_update(&self, draft: &Draft) -> anyhow::Result<Kept> {
-        self.client().keep(draft, &marker(), Past::default())
+    pub(crate) fn open_or_update(&self, draft: &PullRequestSpec) -> anyhow::Result<PullRequestOutcome> {
+        self.client().open_or_update(draft, &marker(), ReopenPolicy::default())
     }
 
     /// Returns a copy of the stored data. Panics if any request was invalid.
@@ -131,7 +131,7 @@ impl FakeForge {
     }
 }
 
-fn respond(kind: Kind, state: &mut ForgeState, request: &Request) -> Response {
+fn respond(kind: ForgeKind, state: &mut ForgeState, request: &Request) -> Response {
     let Some(entry) = state.take_override(request) else { return execute(kind, state, request) };
     if entry.executes_request {
         execute(kind, state, request);
@@ -139,7 +139,7 @@ fn respond(kind: Kind, state: &mut ForgeState, request: &Request) -> Response {
     entry.response
 }
 
-fn execute(kind: Kind, state: &mut ForgeState, request: &Request) -> Response {
+fn execute(kind: ForgeKind, state: &mut ForgeState, request: &Request) -> Response {
     if !has_valid_headers(kind, request) {
         return state.reject_invalid(request, &format!("headers {:?}", request.headers));
     }
@@ -151,22 +151,24 @@ fn execute(kind: Kind, state: &mut ForgeState, request: &Request) -> Response {
     }
 
     match kind {
-        Kind::GitHub => github::respond(state, request),
-        Kind::GitLab => gitlab::respond(state, request),
-        Kind::Gitea => gitea::respond(state, request),
+        ForgeKind::GitHub => github::respond(state, request),
+        ForgeKind::GitLab => gitlab::respond(state, request),
+        ForgeKind::Gitea => gitea::respond(state, request),
     }
 }
 
-fn has_valid_headers(kind: Kind, request: &Request) -> bool {
+fn has_valid_headers(kind: ForgeKind, request: &Request) -> bool {
     let header = |name| request.header(name).unwrap_or_default();
     let has_forge_headers = match kind {
-        Kind::GitHub => {
+        ForgeKind::GitHub => {
             header("authorization") == format!("Bearer {CANARY}")
                 && header("accept") == "application/vnd.github+json"
                 && header("x-github-api-version") == "2022-11-28"
         }
-        Kind::GitLab => header("private-token") == CANARY && header("accept") == "application/json",
-        Kind::Gitea => header("authorization") == format!("token {CANARY}") && header("accept") == "application/json",
+        ForgeKind::GitLab => header("private-token") == CANARY && header("accept") == "application/json",
+        ForgeKind::Gitea => {
+            header("authorization") == format!("token {CANARY}") && header("accept") == "application/json"
+        }
     };
     let has_content_type = request.body.is_empty() || header("content-type") == "application/json";
 

@@ -7,7 +7,7 @@ use crate::git::child_process::{push_command, run_child};
 use crate::git::push::server::ServerAction;
 use crate::git::push::setup::{PushSetup, install_hook};
 use crate::support::leaks::assert_no_file_contains;
-use crate::support::script::script;
+use crate::support::script::write_script;
 
 /// The token. It is distinctive so that tests can search for leaks.
 const CANARY: &str = "canary-0f1e2d3c";
@@ -31,17 +31,17 @@ fn setup_requiring_token() -> PushSetup {
 }
 
 fn prepend_to_path(folder: &str) -> String {
-    format!("{folder}:{}", crate::support::repo::path().display())
+    format!("{folder}:{}", crate::support::repo::search_path().display())
 }
 
 #[test]
 fn never_prompts_for_credentials() {
     let setup = setup_requiring_token();
-    let marker = setup.local.top().join("asked");
-    let askpass = setup.local.top().join("ssh-askpass");
-    script(&askpass, &format!("touch '{}'; echo {CANARY}", marker.display()));
+    let marker = setup.local.temp_dir().join("asked");
+    let askpass = setup.local.temp_dir().join("ssh-askpass");
+    write_script(&askpass, &format!("touch '{}'; echo {CANARY}", marker.display()));
     let result =
-        run_child(push_command(&[], &setup.local.repo()).env("SSH_ASKPASS", &askpass).env("DISPLAY", ":0")).value();
+        run_child(push_command(&[], &setup.local.path()).env("SSH_ASKPASS", &askpass).env("DISPLAY", ":0")).value();
     assert!(result.starts_with("AuthFailed") && result.contains("could not read Username"), "{result}");
     assert!(!marker.exists() && !setup.is_published());
 }
@@ -49,10 +49,10 @@ fn never_prompts_for_credentials() {
 #[test]
 fn reports_a_wrong_token_without_showing_it() {
     let setup = setup_requiring_token();
-    let askpass = setup.local.top().join("askpass");
-    script(&askpass, "echo wrong-canary-token");
+    let askpass = setup.local.temp_dir().join("askpass");
+    write_script(&askpass, "echo wrong-canary-token");
 
-    let child = run_child(push_command(&[], &setup.local.repo()).env("GIT_ASKPASS", &askpass));
+    let child = run_child(push_command(&[], &setup.local.path()).env("GIT_ASKPASS", &askpass));
     let result = child.value();
     assert!(result.starts_with("AuthFailed") && result.contains("Authentication failed"), "{result}");
     assert!(!child.output.contains("wrong-canary-token"));
@@ -61,30 +61,30 @@ fn reports_a_wrong_token_without_showing_it() {
 #[test]
 fn takes_a_credential_from_an_askpass_program() {
     let setup = setup_requiring_token();
-    let askpass = setup.local.top().join("askpass");
-    script(&askpass, &format!("case $1 in Username*) echo pat;; *) echo {CANARY};; esac"));
+    let askpass = setup.local.temp_dir().join("askpass");
+    write_script(&askpass, &format!("case $1 in Username*) echo pat;; *) echo {CANARY};; esac"));
 
-    let result = run_child(push_command(&[], &setup.local.repo()).env("GIT_ASKPASS", &askpass)).value();
+    let result = run_child(push_command(&[], &setup.local.path()).env("GIT_ASKPASS", &askpass)).value();
     assert_eq!(result, "Pushed");
 
     let setup = setup_requiring_token();
     setup.local.git(&["config", "core.askPass", askpass.to_str().unwrap()]);
-    assert_eq!(run_child(&mut push_command(&[], &setup.local.repo())).value(), "Pushed");
+    assert_eq!(run_child(&mut push_command(&[], &setup.local.path())).value(), "Pushed");
 }
 
 #[test]
 fn takes_a_credential_from_a_helper() {
     let setup = setup_requiring_token();
-    let helper = setup.local.top().join("credential-helper");
-    script(&helper, &format!("test $1 = get && printf 'username=pat\\npassword={CANARY}\\n' || true"));
+    let helper = setup.local.temp_dir().join("credential-helper");
+    write_script(&helper, &format!("test $1 = get && printf 'username=pat\\npassword={CANARY}\\n' || true"));
     setup.local.git(&["config", "--add", "credential.helper", helper.to_str().unwrap()]);
-    assert_eq!(run_child(&mut push_command(&[], &setup.local.repo())).value(), "Pushed");
+    assert_eq!(run_child(&mut push_command(&[], &setup.local.path())).value(), "Pushed");
 }
 
 #[test]
 fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
     let setup = setup_requiring_token();
-    let temp_dir = setup.local.top();
+    let temp_dir = setup.local.temp_dir();
     let header = authorization();
     let encoded = header.split_once(' ').unwrap().1;
 
@@ -99,9 +99,9 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
         log.path().display()
     );
     std::fs::create_dir(temp_dir.join("bin")).unwrap();
-    script(&temp_dir.join("bin/git"), &wrapper);
+    write_script(&temp_dir.join("bin/git"), &wrapper);
 
-    let mut command = push_command(&[], &setup.local.repo());
+    let mut command = push_command(&[], &setup.local.path());
     command
         .env("PATH", prepend_to_path(temp_dir.join("bin").to_str().unwrap()))
         .env("GIT_TRACE_CURL", "1")
@@ -120,18 +120,18 @@ fn a_token_is_in_the_environment_of_git_and_nowhere_else() {
     let env: Vec<&str> = log.lines().filter(|line| line.contains(encoded)).collect();
     assert!(!env.is_empty() && env.iter().all(|line| line.starts_with("env: GIT_CONFIG_VALUE_0=")), "{env:?}");
     assert!(!child.output.contains(encoded) && !child.output.contains(CANARY), "{}", child.output);
-    assert_no_file_contains(&setup.local.repo(), &[CANARY, encoded]);
+    assert_no_file_contains(&setup.local.path(), &[CANARY, encoded]);
 }
 
 #[test_with::executable(strace)]
 #[test]
 fn no_argument_of_any_child_holds_a_token() {
     let setup = setup_requiring_token();
-    let log = setup.local.top().join("strace");
+    let log = setup.local.temp_dir().join("strace");
     let strace = ["strace", "-f", "-qq", "-s", "65536", "-e", "trace=execve", "-o", log.to_str().unwrap()];
     let header = authorization();
 
-    let mut command = push_command(&strace, &setup.local.repo());
+    let mut command = push_command(&strace, &setup.local.path());
     command.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_KEY_0", "http.extraHeader");
     command.env("GIT_CONFIG_VALUE_0", format!("Authorization: {header}"));
     assert_eq!(run_child(&mut command).value(), "Pushed");
@@ -144,7 +144,7 @@ fn no_argument_of_any_child_holds_a_token() {
 #[test]
 fn runs_no_hook_filter_or_program_from_the_repository() {
     let setup = PushSetup::with_http_remote();
-    let marker = setup.local.top().join("ran");
+    let marker = setup.local.temp_dir().join("ran");
 
     // Each script records its name if it is run.
     let touch = format!("echo \"$0\" >> '{}'", marker.display());
@@ -153,13 +153,13 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     {
         install_hook(&setup.local, name, &touch);
     }
-    let folder = setup.local.repo().join("hooks");
+    let folder = setup.local.path().join("hooks");
     std::fs::create_dir(&folder).unwrap();
-    script(&folder.join("pre-push"), &touch);
+    write_script(&folder.join("pre-push"), &touch);
 
     // The work tree has scripts named like the programs that a push needs.
     for name in ["git", "git-remote-http", "ssh", "gpg"] {
-        script(&setup.local.repo().join(name), &touch);
+        write_script(&setup.local.path().join(name), &touch);
     }
     setup.local.write(".gitattributes", "* filter=evil diff=evil merge=evil\n");
     setup.local.write(".gitmodules", "[submodule \"a\"]\n\tpath = a\n\turl = ../bare.git\n\tupdate = !touch ran\n");
@@ -186,7 +186,7 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
     if marker.exists() {
         std::fs::remove_file(&marker).unwrap();
     }
-    let mut command = push_command(&[], &setup.local.repo());
+    let mut command = push_command(&[], &setup.local.path());
     command.env("PATH", prepend_to_path("."));
     assert_eq!(run_child(&mut command).value(), "Pushed");
     assert!(!marker.exists(), "{}", std::fs::read_to_string(&marker).unwrap());
@@ -198,23 +198,23 @@ fn runs_no_hook_filter_or_program_from_the_repository() {
 #[test]
 fn reports_a_missing_or_outdated_git() {
     let setup = PushSetup::with_file_remote();
-    let folder = setup.local.top().join("bin");
+    let folder = setup.local.temp_dir().join("bin");
     std::fs::create_dir(&folder).unwrap();
     let assert_push_fails = |message: &str| {
-        let error = run_child(push_command(&[], &setup.local.repo()).env("PATH", &folder)).error();
+        let error = run_child(push_command(&[], &setup.local.path()).env("PATH", &folder)).error();
         assert_eq!([error.kind, error.hint, error.message], ["outside", "install git 2.31 or newer", message]);
     };
 
     assert_push_fails("program `git` is not in PATH");
-    script(&folder.join("git"), "echo git version 2.17.1");
+    write_script(&folder.join("git"), "echo git version 2.17.1");
     assert_push_fails("`git version 2.17.1` is too old");
 }
 
 #[test]
 fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
     let setup = PushSetup::with_file_remote();
-    let log = setup.local.top().join("ssh.log");
-    let bin = setup.local.top().join("bin");
+    let log = setup.local.temp_dir().join("ssh.log");
+    let bin = setup.local.temp_dir().join("bin");
     std::fs::create_dir(&bin).unwrap();
 
     // The fake ssh logs its arguments and runs the remote command locally.
@@ -223,11 +223,11 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
         log.display()
     );
     for name in ["ssh", "own-ssh"] {
-        script(&bin.join(name), &ssh);
+        write_script(&bin.join(name), &ssh);
     }
-    setup.local.git(&["remote", "set-url", "origin", &format!("git@host.invalid:{}", setup.origin.repo().display())]);
+    setup.local.git(&["remote", "set-url", "origin", &format!("git@host.invalid:{}", setup.origin.path().display())]);
     let path = prepend_to_path(bin.to_str().unwrap());
-    assert_eq!(run_child(push_command(&[], &setup.local.repo()).env("PATH", &path)).value(), "Pushed");
+    assert_eq!(run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(), "Pushed");
 
     let lines = std::fs::read_to_string(&log).unwrap();
     let cannot_prompt = |line: &str| line.contains("/ssh -oBatchMode=yes ") && line.ends_with(" force");
@@ -236,7 +236,7 @@ fn runs_ssh_in_batch_mode_unless_the_user_configured_a_command() {
     std::fs::remove_file(&log).unwrap();
     setup.origin.git(&["update-ref", "-d", "refs/heads/leeward/minio-a/protect"]);
     setup.local.git(&["config", "core.sshCommand", "own-ssh -F none"]);
-    assert_eq!(run_child(push_command(&[], &setup.local.repo()).env("PATH", &path)).value(), "Pushed");
+    assert_eq!(run_child(push_command(&[], &setup.local.path()).env("PATH", &path)).value(), "Pushed");
 
     let lines = std::fs::read_to_string(&log).unwrap();
     assert!(lines.lines().all(|line| line.contains("/own-ssh -F none ") && !line.contains("BatchMode")), "{lines}");

@@ -1,7 +1,7 @@
 //! Tests pushes after a person has committed to the proposal branch, deleted it or merged it.
 
-use leeward::failure::Kind;
-use leeward::git::Push;
+use leeward::failure::FailureKind;
+use leeward::git::PushOutcome;
 
 use crate::git::fixture::{BRANCH, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay};
 use crate::git::push::setup::{PushSetup, assert_push, commit_at, publish};
@@ -17,13 +17,13 @@ fn keeps_a_manual_commit_on_the_remote_branch() {
     let manual_commit = setup.push_as_colleague(BRANCH, "docs/README.md", "by a person\n");
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &Push::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed, 1);
     assert_eq!(setup.origin.parents(BRANCH), [manual_commit.as_str()]);
     assert!(remote_branch_contains(&setup, &first.commit.id));
     assert_eq!(setup.origin.show(BRANCH, "docs/README.md"), "by a person\n");
 
     let again = setup.publish("two\n").unwrap();
-    assert_push(&again, &Push::AlreadyThere, 1);
+    assert_push(&again, &PushOutcome::AlreadyThere, 1);
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn pushes_nothing_if_the_proposal_is_below_a_manual_commit() {
     let manual_commit = setup.push_as_colleague(BRANCH, "docs/README.md", "by a person\n");
 
     let again = setup.publish("one\n").unwrap();
-    assert_push(&again, &Push::AlreadyThere, 1);
+    assert_push(&again, &PushOutcome::AlreadyThere, 1);
     assert_eq!(again.commit.id.as_str(), manual_commit.as_str());
     assert_eq!(setup.remote_tip(), manual_commit);
     assert_eq!(setup.local.rev_parse(BRANCH), manual_commit, "the local branch follows the remote one");
@@ -45,7 +45,7 @@ fn refuses_to_overwrite_an_edited_overlay() {
     setup.publish("one\n").unwrap();
     let manual_commit = setup.push_as_colleague(BRANCH, OVERLAY, "by a person\n");
     let hint = format!("git show {}", &manual_commit[..7]);
-    assert_fails(setup.publish("two\n"), Kind::Refused, Some(&hint), &["leeward does not overwrite it"]);
+    assert_fails(setup.publish("two\n"), FailureKind::Refused, Some(&hint), &["leeward does not overwrite it"]);
     assert_eq!(setup.remote_tip(), manual_commit);
 }
 
@@ -56,7 +56,7 @@ fn recreates_a_deleted_remote_branch() {
     setup.colleague.git(&["push", "-q", "origin", "--delete", BRANCH]);
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &Push::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed, 1);
     assert!(remote_branch_contains(&setup, &first.commit.id));
 }
 
@@ -71,7 +71,7 @@ fn discards_an_unpushed_leeward_commit_but_not_a_manual_one() {
     assert_ne!(unpushed.id, published.commit.id);
 
     let publication = setup.publish("one\n").unwrap();
-    assert_push(&publication, &Push::AlreadyThere, 1);
+    assert_push(&publication, &PushOutcome::AlreadyThere, 1);
     assert_eq!(publication.commit, published.commit);
     assert_eq!(setup.local.rev_parse(BRANCH), published.commit.id);
 
@@ -82,7 +82,7 @@ fn discards_an_unpushed_leeward_commit_but_not_a_manual_one() {
     setup.local.git(&["checkout", "-q", "main"]);
     setup.push_as_colleague(BRANCH, "docs/there.md", "only there\n");
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
-    assert_fails(setup.publish("one\n"), Kind::Refused, Some(&hint), &["have diverged"]);
+    assert_fails(setup.publish("one\n"), FailureKind::Refused, Some(&hint), &["have diverged"]);
     assert_eq!(setup.local.rev_parse(BRANCH), local_commit);
 }
 
@@ -97,7 +97,7 @@ fn keeps_a_locally_amended_commit() {
     setup.local.git(&["checkout", "-q", "main"]);
     let local_commit = setup.local.rev_parse(BRANCH);
     let hint = format!("git branch -m {BRANCH} kept-leeward-minio-a-protect");
-    assert_fails(setup.publish("two\n"), Kind::Refused, Some(&hint), &["have diverged"]);
+    assert_fails(setup.publish("two\n"), FailureKind::Refused, Some(&hint), &["have diverged"]);
     assert_eq!(setup.local.rev_parse(BRANCH), local_commit);
 }
 
@@ -112,7 +112,7 @@ fn starts_from_the_base_if_the_remote_branch_is_fully_merged() {
     let merged = setup.origin.rev_parse("main");
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &Push::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed, 1);
     assert!(remote_branch_contains(&setup, &first.commit.id));
     assert_eq!(setup.origin.parents(BRANCH), [merged.as_str()]);
 }

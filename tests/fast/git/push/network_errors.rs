@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use leeward::git::Push;
+use leeward::git::PushOutcome;
 
 use crate::git::fixture::{BRANCH, TestRepoExt as _, now};
 use crate::git::push::server::ServerAction;
@@ -23,7 +23,7 @@ fn a_push_with_a_truncated_response_is_confirmed_by_reading_the_remote() {
         setup.server().set_rule(on_first_push(ServerAction::CutAfter(bytes)));
 
         let publication = setup.publish(&format!("text {n}\n")).unwrap();
-        assert_push(&publication, &Push::Pushed, 1);
+        assert_push(&publication, &PushOutcome::Pushed, 1);
         assert_eq!(setup.remote_tip(), publication.commit.id, "cut after {bytes}");
     }
 }
@@ -35,11 +35,11 @@ fn a_push_that_did_not_arrive_is_reported_as_failed() {
         setup.server().set_rule(on_first_push(action));
 
         let publication = setup.publish("one\n").unwrap();
-        assert!(matches!(publication.push, Push::Unreachable { .. }), "{action:?}: {publication:?}");
+        assert!(matches!(publication.push, PushOutcome::Unreachable { .. }), "{action:?}: {publication:?}");
         assert!(!setup.is_published());
         assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
     }
-    assert_push(&setup.publish("one\n").unwrap(), &Push::Pushed, 1);
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::Pushed, 1);
 }
 
 #[test]
@@ -58,13 +58,13 @@ fn the_result_is_unclear_if_the_remote_cannot_be_read_after_the_push() {
     });
 
     let publication = setup.publish("one\n").unwrap();
-    assert!(matches!(publication.push, Push::Unclear { .. }), "{publication:?}");
+    assert!(matches!(publication.push, PushOutcome::Unconfirmed { .. }), "{publication:?}");
     let PushError { hint, message } = push_error(&publication);
-    assert_eq!(hint, format!("git -C {} ls-remote origin refs/heads/{BRANCH}", setup.local.repo().display()));
+    assert_eq!(hint, format!("git -C {} ls-remote origin refs/heads/{BRANCH}", setup.local.path().display()));
     assert!(message.starts_with(&format!("whether `origin` accepted branch `{BRANCH}` is not known: ")), "{message}");
 
     setup.server().set_rule(|_| ServerAction::Serve);
-    assert_push(&setup.publish("one\n").unwrap(), &Push::AlreadyThere, 1);
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere, 1);
 }
 
 #[test]
@@ -75,14 +75,14 @@ fn stops_git_at_the_timeout() {
     let repo = setup.local.open();
 
     let publication = publish_at(&repo, "one\n", now(), Duration::from_millis(500)).unwrap();
-    assert!(matches!(publication.push, Push::Unreachable { .. }), "{publication:?}");
+    assert!(matches!(publication.push, PushOutcome::Unreachable { .. }), "{publication:?}");
     assert!(push_error(&publication).message.contains("no answer within 0.5 s"));
     assert!(start.elapsed() < Duration::from_secs(30));
     assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id);
 
     setup.server().set_rule(on_first_push(ServerAction::Stall));
     let publication = publish_at(&repo, "one\n", now(), Duration::from_secs(5)).unwrap();
-    assert!(matches!(publication.push, Push::Unreachable { .. }), "{publication:?}");
+    assert!(matches!(publication.push, PushOutcome::Unreachable { .. }), "{publication:?}");
     assert!(!setup.is_published());
 }
 
@@ -93,11 +93,11 @@ fn keeps_the_local_commit_if_the_connection_is_refused() {
     setup.local.git(&["remote", "set-url", "origin", &format!("http://pat:canary-secret@127.0.0.1:{port}/a.git")]);
 
     let publication = setup.publish("one\n").unwrap();
-    assert!(matches!(publication.push, Push::Unreachable { .. }), "{publication:?}");
+    assert!(matches!(publication.push, PushOutcome::Unreachable { .. }), "{publication:?}");
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(
         hint,
-        format!("git -C {} push origin {}:refs/heads/{BRANCH}", setup.local.repo().display(), publication.commit.id)
+        format!("git -C {} push origin {}:refs/heads/{BRANCH}", setup.local.path().display(), publication.commit.id)
     );
     assert!(message.contains(&format!("http://127.0.0.1:{port}/a.git")) && !message.contains("canary"), "{message}");
 }
@@ -109,7 +109,7 @@ fn distinguishes_wrong_credentials_from_a_wrong_url() {
         setup.server().set_rule(move |_| ServerAction::Status(status));
 
         let publication = setup.publish("one\n").unwrap();
-        assert!(matches!(publication.push, Push::AuthFailed { .. }), "{status}: {publication:?}");
+        assert!(matches!(publication.push, PushOutcome::AuthFailed { .. }), "{status}: {publication:?}");
         assert!(push_error(&publication).message.starts_with("authentication to `origin` failed: "));
     }
 
@@ -118,13 +118,13 @@ fn distinguishes_wrong_credentials_from_a_wrong_url() {
         .server()
         .set_rule(|request| if is_push_handshake(request) { ServerAction::Status(403) } else { ServerAction::Serve });
     let publication = setup.publish("one\n").unwrap();
-    assert!(matches!(publication.push, Push::AuthFailed { .. }), "{publication:?}");
+    assert!(matches!(publication.push, PushOutcome::AuthFailed { .. }), "{publication:?}");
 
     for url in [setup.server().url("nowhere.git"), setup.server().url("bare.git/deeper")] {
         setup.server().set_rule(|_| ServerAction::Serve);
         setup.local.git(&["remote", "set-url", "origin", &url]);
         let publication = setup.publish("one\n").unwrap();
-        assert!(matches!(publication.push, Push::Unreachable { .. }), "{publication:?}");
+        assert!(matches!(publication.push, PushOutcome::Unreachable { .. }), "{publication:?}");
         assert!(push_error(&publication).message.contains("not found"), "{publication:?}");
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{self, Receiver};
 use std::thread;
 
-use leeward::failure::Kind;
-use leeward::git::{Destination, Offer, Publication, Push};
+use leeward::failure::FailureKind;
+use leeward::git::{Publication, PushCandidate, PushDestination, PushOutcome};
 
 use crate::git::fixture::{BRANCH, OVERLAY, TestRepoExt as _, assert_fails, changes_with_overlay, now};
 use crate::git::push::server::ServerAction;
@@ -15,10 +15,10 @@ use crate::git::push::setup::{
 };
 use crate::support::colleague::commit_and_push;
 use crate::support::git_http::{is_push, is_push_handshake};
-use crate::support::repo::{TestRepo, variable};
+use crate::support::repo::{TestRepo, env_var};
 
 fn round_count() -> usize {
-    variable("LEEWARD_PUSH_ROUNDS").map_or(10, |rounds| rounds.to_str().unwrap().parse().unwrap())
+    env_var("LEEWARD_PUSH_ROUNDS").map_or(10, |rounds| rounds.to_str().unwrap().parse().unwrap())
 }
 
 /// What a colleague does after leeward has read the remote branch.
@@ -74,9 +74,9 @@ fn publish_concurrently<'a>(clones: impl IntoIterator<Item = &'a TestRepo>) -> V
 #[test]
 fn no_race_loses_or_overwrites_a_commit() {
     let setup = PushSetup::with_http_remote();
-    let log = setup.local.top().join("pushes");
+    let log = setup.local.temp_dir().join("pushes");
     install_hook(&setup.origin, "post-receive", &format!("cat >> '{}'", log.display()));
-    assert_push(&setup.publish("round none\n").unwrap(), &Push::Pushed, 1);
+    assert_push(&setup.publish("round none\n").unwrap(), &PushOutcome::Pushed, 1);
 
     let mut commits = Vec::new();
     for round in 0..round_count() {
@@ -86,7 +86,7 @@ fn no_race_loses_or_overwrites_a_commit() {
 
         let publication = setup.publish(&text).unwrap();
         let expected_attempts = if race == Race::CommitToBase { 1 } else { 2 };
-        assert_push(&publication, &Push::Pushed, expected_attempts);
+        assert_push(&publication, &PushOutcome::Pushed, expected_attempts);
         assert_eq!(setup.remote_tip(), publication.commit.id);
         assert_eq!(setup.origin.show(BRANCH, OVERLAY), text);
 
@@ -122,15 +122,15 @@ fn gives_up_after_the_last_attempt_and_names_the_new_tip() {
         ServerAction::Serve
     });
     let repo = setup.local.open();
-    let remote = repo.remote_for(None, GIT_TIMEOUT).unwrap();
-    let destination = Destination { tries: 3, ..proposal_destination() };
+    let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
+    let destination = PushDestination { max_attempts: 3, ..proposal_destination() };
 
     let result = remote.publish(&destination, |_| {
         Ok(Some(offer_without_inputs(commit_at(&repo, &changes_with_overlay("two\n"), now())?)))
     });
     let publication = result.unwrap().unwrap();
     let tip = setup.remote_tip();
-    assert_push(&publication, &Push::Moved { to: Some(tip.clone()) }, 3);
+    assert_push(&publication, &PushOutcome::Moved { to: Some(tip.clone()) }, 3);
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(hint, "run the command again");
     assert!(message.contains(&format!("now at `{}`", &tip[..7])), "{message}");
@@ -147,17 +147,17 @@ fn does_not_retry_if_an_input_file_changed_on_the_base() {
         commit_and_push(&colleague, BRANCH, "docs/README.md", "meanwhile\n");
     });
     let repo = setup.local.open();
-    let remote = repo.remote_for(None, GIT_TIMEOUT).unwrap();
+    let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
     let before = setup.remote_tip();
 
     let result = remote.publish(&proposal_destination(), |_| {
         let base = repo.base(None)?.commit;
         let file = "clusters/prod/cr.yaml";
         let inputs = BTreeMap::from([(file.to_owned(), setup.local.git(&["ls-tree", &base.id, file]))]);
-        Ok(Some(Offer { commit: commit_at(&repo, &changes_with_overlay("two\n"), now())?, inputs }))
+        Ok(Some(PushCandidate { commit: commit_at(&repo, &changes_with_overlay("two\n"), now())?, inputs }))
     });
     let fragments = ["`clusters/prod/cr.yaml` changed at `origin` while leeward was running; nothing was pushed"];
-    assert_fails(result, Kind::Refused, Some("run the command again"), &fragments);
+    assert_fails(result, FailureKind::Refused, Some("run the command again"), &fragments);
     assert_ne!(setup.remote_tip(), before);
     assert_eq!(setup.origin.show(BRANCH, OVERLAY), "one\n");
 }
@@ -173,8 +173,8 @@ fn concurrent_runs_in_separate_clones_publish_one_commit() {
         })
         .collect();
     let results = publish_concurrently(&clones);
-    assert!(results.iter().all(|result| result.push.is_there()), "{results:?}");
-    assert_eq!(results.iter().filter(|result| result.push == Push::Pushed).count(), 1);
+    assert!(results.iter().all(|result| result.push.is_success()), "{results:?}");
+    assert_eq!(results.iter().filter(|result| result.push == PushOutcome::Pushed).count(), 1);
     assert_eq!(setup.origin.git(&["rev-list", "--count", &format!("main..{BRANCH}")]), "1");
     assert!(results.iter().all(|result| result.commit.id == setup.remote_tip()));
 
@@ -189,7 +189,7 @@ fn concurrent_runs_in_separate_clones_publish_one_commit() {
 fn concurrent_runs_in_one_clone_publish_one_commit() {
     let setup = PushSetup::with_file_remote();
     let results = publish_concurrently([&setup.local; 8]);
-    assert!(results.iter().all(|result| result.push.is_there()), "{results:?}");
+    assert!(results.iter().all(|result| result.push.is_success()), "{results:?}");
     assert_eq!(setup.origin.git(&["rev-list", "--count", &format!("main..{BRANCH}")]), "1");
     setup.local.assert_fsck_passes();
 }

@@ -1,6 +1,6 @@
 //! Tests pushes that the server rejects. leeward quotes the server, classifies the reason and gives a matching hint.
 
-use leeward::git::{Bar, Destination, Push};
+use leeward::git::{PushDestination, PushOutcome, PushRejection};
 
 use crate::git::fixture::{BRANCH, TestRepoExt as _, changes_with_overlay, now};
 use crate::git::push::setup::{
@@ -9,7 +9,7 @@ use crate::git::push::setup::{
 };
 
 struct Rejection {
-    reason: Bar,
+    reason: PushRejection,
     hint: String,
     message: String,
 }
@@ -18,7 +18,7 @@ struct Rejection {
 fn publish_rejected(setup: &PushSetup, hook_script: &str) -> Rejection {
     install_hook(&setup.origin, "pre-receive", &format!("{hook_script}\nexit 1"));
     let publication = setup.publish("one\n").unwrap();
-    let Push::Refused { bar: reason, .. } = publication.push else { panic!("{publication:?}") };
+    let PushOutcome::Refused { reason, .. } = publication.push else { panic!("{publication:?}") };
     assert!(!setup.is_published());
     assert_eq!(setup.local.rev_parse(BRANCH), publication.commit.id, "the local commit is kept");
     let PushError { hint, message } = push_error(&publication);
@@ -34,22 +34,22 @@ fn quotes_the_server_and_gives_a_hint_for_each_reason() {
     );
 
     let protected = publish_rejected(&setup, github);
-    assert_eq!(protected.reason, Bar::Protected);
+    assert_eq!(protected.reason, PushRejection::Protected);
     assert_eq!(protected.hint, "--push-to BRANCH");
     assert_eq!(protected.message, message);
 
     let gitlab = "echo 'GitLab: You are not allowed to push code to protected branches on this project.' >&2";
-    assert_eq!(publish_rejected(&setup, gitlab).reason, Bar::Protected);
+    assert_eq!(publish_rejected(&setup, gitlab).reason, PushRejection::Protected);
 
     let unsigned = publish_rejected(&setup, "echo 'Commits must have verified signatures.' >&2");
-    assert_eq!((unsigned.reason, unsigned.hint.as_str()), (Bar::Unsigned, "--sign"));
+    assert_eq!((unsigned.reason, unsigned.hint.as_str()), (PushRejection::Unsigned, "--sign"));
 
     let custom = publish_rejected(&setup, "echo 'no deploys on Friday' >&2");
     let commit = setup.local.rev_parse(BRANCH);
-    assert_eq!(custom.reason, Bar::Rule);
+    assert_eq!(custom.reason, PushRejection::Other);
     assert_eq!(
         custom.hint,
-        format!("git -C {} push origin {commit}:refs/heads/{BRANCH}", setup.local.repo().display())
+        format!("git -C {} push origin {commit}:refs/heads/{BRANCH}", setup.local.path().display())
     );
 }
 
@@ -68,14 +68,14 @@ fn a_rejected_shallow_update_suggests_unshallowing() {
     let setup = PushSetup::with_file_remote();
     setup.push_as_colleague("main", "docs/README.md", "second\n");
     let shallow = setup.origin.clone_to("shallow", &["--depth=1"]).with_local_settings();
-    let push_target = setup.local.top().join("other.git");
+    let push_target = setup.local.temp_dir().join("other.git");
     let first = setup.colleague.rev_parse("main");
     setup.colleague.git(&["init", "-q", "--bare", push_target.to_str().unwrap()]);
     setup.colleague.git(&["push", "-q", push_target.to_str().unwrap(), &format!("{first}:refs/heads/main")]);
     shallow.git(&["remote", "set-url", "--push", "origin", push_target.to_str().unwrap()]);
 
     let publication = publish(&shallow, "one\n").unwrap();
-    assert!(matches!(publication.push, Push::Refused { bar: Bar::Shallow, .. }), "{publication:?}");
+    assert!(matches!(publication.push, PushOutcome::Refused { reason: PushRejection::Shallow, .. }), "{publication:?}");
     assert_eq!(push_error(&publication).hint, "git fetch --unshallow");
 }
 
@@ -87,11 +87,11 @@ fn a_shallow_clone_publishes() {
     shallow.git(&["remote", "set-url", "origin", &setup.server().url("bare.git")]);
 
     let publication = publish(&shallow, "one\n").unwrap();
-    assert_push(&publication, &Push::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed, 1);
     setup.origin.assert_fsck_passes();
 
     let publication = publish(&shallow, "two\n").unwrap();
-    assert_push(&publication, &Push::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed, 1);
 }
 
 #[test]
@@ -100,8 +100,10 @@ fn a_branch_name_conflict_is_not_retried() {
     setup.origin.git(&["branch", "leeward", "main"]);
 
     let publication = setup.publish("one\n").unwrap();
-    let Push::Refused { bar: Bar::Name, .. } = publication.push else { panic!("{publication:?}") };
-    assert_eq!(publication.rounds, 1);
+    let PushOutcome::Refused { reason: PushRejection::BranchName, .. } = publication.push else {
+        panic!("{publication:?}")
+    };
+    assert_eq!(publication.attempts, 1);
     let PushError { hint, message } = push_error(&publication);
     assert_eq!(hint, "--push-to BRANCH");
     assert!(message.contains("'refs/heads/leeward' exists; cannot create"), "{message}");
@@ -112,17 +114,17 @@ fn a_stale_lock_on_the_server_is_retried_and_then_reported() {
     let setup = PushSetup::with_file_remote();
     setup.publish("one\n").unwrap();
     let tip = setup.remote_tip();
-    std::fs::write(setup.origin.repo().join(format!("refs/heads/{BRANCH}.lock")), "").unwrap();
+    std::fs::write(setup.origin.path().join(format!("refs/heads/{BRANCH}.lock")), "").unwrap();
     let repository = setup.local.open();
-    let remote = repository.remote_for(None, GIT_TIMEOUT).unwrap();
-    let destination = Destination { tries: 2, ..proposal_destination() };
+    let remote = repository.open_remote(None, GIT_TIMEOUT).unwrap();
+    let destination = PushDestination { max_attempts: 2, ..proposal_destination() };
 
     let result = remote.publish(&destination, |_| {
         Ok(Some(offer_without_inputs(commit_at(&repository, &changes_with_overlay("two\n"), now())?)))
     });
     let publication = result.unwrap().unwrap();
-    assert!(matches!(publication.push, Push::Refused { .. }), "{publication:?}");
-    assert_eq!(publication.rounds, 2);
+    assert!(matches!(publication.push, PushOutcome::Refused { .. }), "{publication:?}");
+    assert_eq!(publication.attempts, 2);
     assert_eq!(setup.remote_tip(), tip);
     let PushError { hint, message } = push_error(&publication);
     assert!(hint.contains(" push origin ") && message.contains("File exists"), "{hint} {message}");

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use leeward::git::{Commit, Destination, Draft, Offer, Publication, Push, Repository, Signing, TRIES};
+use leeward::git::{
+    Commit, CommitRequest, PUSH_ATTEMPTS, Publication, PushCandidate, PushDestination, PushOutcome, Repository, Signing,
+};
 
 use crate::git::fixture::{
     BRANCH, Changes, INCIDENT, MESSAGE, TestRepoExt as _, changes_with_overlay, now, sample_repo,
@@ -14,7 +16,7 @@ use crate::git::push::server::GitServer;
 use crate::support::colleague::commit_and_push;
 use crate::support::git;
 use crate::support::repo::TestRepo;
-use crate::support::script::script;
+use crate::support::script::write_script;
 
 /// A generous limit for each git command, for tests that are not about timeouts.
 pub(crate) const GIT_TIMEOUT: Duration = Duration::from_mins(1);
@@ -33,7 +35,7 @@ impl PushSetup {
     pub(crate) fn with_file_remote() -> Self {
         let origin = sample_repo().clone_to("bare.git", &["--bare"]);
         let create_clone = |name: &str| {
-            git::run(origin.top(), &["clone", "-q", "bare.git", name]);
+            git::run(origin.temp_dir(), &["clone", "-q", "bare.git", name]);
             origin.sibling(name).with_local_settings()
         };
         Self { local: create_clone("local"), colleague: create_clone("colleague"), origin, server: None }
@@ -41,7 +43,7 @@ impl PushSetup {
 
     pub(crate) fn with_http_remote() -> Self {
         let mut setup = Self::with_file_remote();
-        let server = GitServer::start(setup.origin.top());
+        let server = GitServer::start(setup.origin.temp_dir());
         setup.local.git(&["remote", "set-url", "origin", &server.url("bare.git")]);
         setup.server = Some(server);
         setup
@@ -78,23 +80,23 @@ impl PushSetup {
 pub(crate) fn install_hook(repo: &TestRepo, name: &str, shell_code: &str) {
     let folder = PathBuf::from(repo.git(&["rev-parse", "--absolute-git-dir"])).join("hooks");
     std::fs::create_dir_all(&folder).unwrap();
-    script(&folder.join(name), shell_code);
+    write_script(&folder.join(name), shell_code);
 }
 
 /// Commits `changes` to the local proposal branch, against the default base.
 pub(crate) fn commit_at(repository: &Repository, changes: &Changes, time: jiff::Timestamp) -> anyhow::Result<Commit> {
     let base = repository.base(None)?.commit;
-    let prepared = repository.prepare(&Draft { base: &base, branch: BRANCH, changes, incident: INCIDENT })?;
+    let prepared = repository.prepare(&CommitRequest { base: &base, branch: BRANCH, changes, incident: INCIDENT })?;
     repository.commit(prepared, MESSAGE, time, Signing::Never)
 }
 
 /// Wraps a commit for publishing. It lists no input files, so no change of the base prevents a retry.
-pub(crate) fn offer_without_inputs(commit: Commit) -> Offer {
-    Offer { commit, inputs: BTreeMap::new() }
+pub(crate) fn offer_without_inputs(commit: Commit) -> PushCandidate {
+    PushCandidate { commit, inputs: BTreeMap::new() }
 }
 
-pub(crate) fn proposal_destination() -> Destination<'static> {
-    Destination { branch: BRANCH, base: None, tries: TRIES }
+pub(crate) fn proposal_destination() -> PushDestination<'static> {
+    PushDestination { branch: BRANCH, base: None, max_attempts: PUSH_ATTEMPTS }
 }
 
 pub(crate) fn publish(clone: &TestRepo, overlay_text: &str) -> anyhow::Result<Publication> {
@@ -107,7 +109,7 @@ pub(crate) fn publish_at(
     commit_time: jiff::Timestamp,
     timeout: Duration,
 ) -> anyhow::Result<Publication> {
-    let remote = repository.remote_for(None, timeout)?;
+    let remote = repository.open_remote(None, timeout)?;
     let publication = remote.publish(&proposal_destination(), |_| {
         let commit = commit_at(repository, &changes_with_overlay(overlay_text), commit_time)?;
         Ok(Some(offer_without_inputs(commit)))
@@ -117,9 +119,9 @@ pub(crate) fn publish_at(
 
 /// Asserts the outcome of a push and the number of attempts that it took.
 #[track_caller]
-pub(crate) fn assert_push(publication: &Publication, expected: &Push, attempts: u32) {
-    assert_eq!((&publication.push, publication.rounds), (expected, attempts), "{:?}", publication.failure);
-    assert_eq!(publication.failure.is_none(), expected.is_there());
+pub(crate) fn assert_push(publication: &Publication, expected: &PushOutcome, attempts: u32) {
+    assert_eq!((&publication.push, publication.attempts), (expected, attempts), "{:?}", publication.failure);
+    assert_eq!(publication.failure.is_none(), expected.is_success());
 }
 
 pub(crate) struct PushError {
@@ -132,5 +134,5 @@ pub(crate) struct PushError {
 pub(crate) fn push_error(publication: &Publication) -> PushError {
     let failure = publication.failure.clone().unwrap();
     assert_eq!(failure.kind.exit_code(), 4);
-    PushError { hint: failure.hint_text().unwrap(), message: failure.fact }
+    PushError { hint: failure.hint_text().unwrap(), message: failure.message }
 }

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use leeward::git::Push;
+use leeward::git::PushOutcome;
 
 use crate::git::fixture::{BRANCH, KUSTOMIZATION, OVERLAY, TestRepoExt as _};
 use crate::git::push::setup::{GIT_TIMEOUT, PushSetup, assert_push, proposal_destination};
@@ -13,17 +13,17 @@ fn assert_push_rerun_and_update(setup: &PushSetup) {
     let main = setup.origin.rev_parse("main");
 
     let first = setup.publish("one\n").unwrap();
-    assert_push(&first, &Push::Pushed, 1);
+    assert_push(&first, &PushOutcome::Pushed, 1);
     assert_eq!(setup.remote_tip(), first.commit.id);
     assert_eq!(setup.origin.parents(BRANCH), [main.as_str()]);
     assert_eq!(setup.origin.git(&["diff", "--name-only", "main", BRANCH]), format!("{KUSTOMIZATION}\n{OVERLAY}"));
     assert_eq!(setup.local.rev_parse(&format!("origin/{BRANCH}")), first.commit.id, "the tracking branch is updated");
 
-    assert_push(&setup.publish("one\n").unwrap(), &Push::AlreadyThere, 1);
+    assert_push(&setup.publish("one\n").unwrap(), &PushOutcome::AlreadyThere, 1);
     assert_eq!(setup.remote_tip(), first.commit.id, "a rerun makes no commit");
 
     let second = setup.publish("two\n").unwrap();
-    assert_push(&second, &Push::Pushed, 1);
+    assert_push(&second, &PushOutcome::Pushed, 1);
     assert_eq!(setup.origin.parents(BRANCH), [first.commit.id.as_str()], "a published branch goes forward");
     assert_eq!(
         setup.origin.git(&["for-each-ref", "--format=%(refname)"]),
@@ -51,7 +51,7 @@ fn fetches_the_base_before_it_makes_the_commit() {
     let moved = setup.push_as_colleague("main", "docs/README.md", "elsewhere\n");
 
     let publication = setup.publish("one\n").unwrap();
-    assert_push(&publication, &Push::Pushed, 1);
+    assert_push(&publication, &PushOutcome::Pushed, 1);
     assert_eq!(setup.origin.parents(BRANCH), [moved.as_str()]);
     assert_eq!(setup.local.rev_parse("origin/main"), moved);
 }
@@ -60,7 +60,7 @@ fn fetches_the_base_before_it_makes_the_commit() {
 fn pushes_nothing_if_there_is_no_commit() {
     let setup = PushSetup::with_file_remote();
     let repo = setup.local.open();
-    let remote = repo.remote_for(None, GIT_TIMEOUT).unwrap();
+    let remote = repo.open_remote(None, GIT_TIMEOUT).unwrap();
     assert_eq!(remote.publish(&proposal_destination(), |_| Ok(None)).unwrap(), None);
     assert!(!setup.is_published());
 }
@@ -75,6 +75,6 @@ fn pushes_a_large_commit_over_http() {
         write!(text, "{byte:02x}").unwrap();
     }
     text.push('\n');
-    assert_push(&setup.publish(&text).unwrap(), &Push::Pushed, 1);
+    assert_push(&setup.publish(&text).unwrap(), &PushOutcome::Pushed, 1);
     assert_eq!(setup.origin.show(BRANCH, OVERLAY), text);
 }

@@ -69,7 +69,7 @@ fn execute(repo: &TestRepo, plan: &Run, setup: &str) -> Execution {
     assert_eq!(plan.code, 0, "{plan:?}");
     let stubs = r#"kubectl() { case "$*" in $failing) return 1;; esac; printf '%s\n' "$*"; }; leeward() { exit 9; }"#;
     let script = format!("{stubs}\n{setup}\n{}", plan.stdout);
-    let output = repo.command("sh").args(["-c", &script]).current_dir(repo.top()).output().unwrap();
+    let output = repo.command("sh").args(["-c", &script]).current_dir(repo.temp_dir()).output().unwrap();
     let calls = String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect();
 
     Execution { succeeded: output.status.success(), calls }

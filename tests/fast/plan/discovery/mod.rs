@@ -7,7 +7,7 @@ mod shared_folder;
 
 use serde_json::{Value, json};
 
-use crate::support::repo::{Run, TestRepo, build};
+use crate::support::repo::{Run, TestRepo, kustomize_build};
 
 const OLD: &str = "https://old.example";
 const HEALTHY: &str = "https://healthy.example";
@@ -95,7 +95,7 @@ fn merge_stage(repo: &TestRepo, stage: &str, flags: &str) {
 
 /// Returns the backup settings that the `kustomize` program builds for a folder with one cluster.
 fn built_backup(repo: &TestRepo, folder: &str) -> Value {
-    serde_yaml::from_str::<Value>(&build(&repo.repo().join(folder))).unwrap()["spec"]["backup"].take()
+    serde_yaml::from_str::<Value>(&kustomize_build(&repo.path().join(folder))).unwrap()["spec"]["backup"].take()
 }
 
 /// Returns both streams without line wrapping.

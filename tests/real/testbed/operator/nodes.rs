@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde_json::json;
 
 use super::{START_TIMEOUT, require_assets};
-use crate::support::script::script;
+use crate::support::script::write_script;
 use crate::testbed::http_client::check_health;
 use crate::testbed::kubernetes::ControlPlane;
 use crate::testbed::process::{ServerProcess, program_command};
@@ -143,7 +143,7 @@ fn collector_exec(programs: &Path) -> serde_json::Value {
 fn write_collector_scripts(sandbox: &Sandbox) -> PathBuf {
     let folder = sandbox.folder("collector");
     for program in ["cat", "rm"] {
-        script(&folder.join(program), "echo 'No such file or directory' >&2\nexit 1");
+        write_script(&folder.join(program), "echo 'No such file or directory' >&2\nexit 1");
     }
     folder
 }

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use serde_json::{Value, json};
 
 use super::{CLUSTER, RunningOperator, START_TIMEOUT};
-use crate::support::script::script;
+use crate::support::script::write_script;
 use crate::testbed::wait::wait_until;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -101,7 +101,7 @@ impl RunningOperator {
         let programs = self.folder(&format!("gap-{namespace}"));
         let program = programs.join("cat");
         let text = "case $1 in *gap*) echo 00000000-0000-0000-0000-000000000000:1-9 ;; *) exit 1 ;; esac";
-        script(&program, text);
+        write_script(&program, text);
         let local = json!({"envs": [{"name": "PATH", "value": programs}]});
         let exec = json!({
             "apiVersion": "kwok.x-k8s.io/v1alpha1", "kind": "Exec", "metadata": {"name": name, "namespace": namespace},

@@ -3,14 +3,14 @@
 use super::facts::ClockFacts;
 use crate::model::backup::Schedule;
 use crate::model::binlog::ExpiryFrom;
-use crate::model::cron::{Cron, Hazard, hazard};
+use crate::model::cron::{Cron, CronHazard, find_hazard};
 
 /// Lists the questions that the available data cannot answer.
 pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
     let mut unknown = Vec::new();
     if facts.live.is_none() {
         let reason =
-            if facts.is_unread { "the cluster could not be read" } else { "no cluster was read (`--context NAME`)" };
+            if facts.read_failed { "the cluster could not be read" } else { "no cluster was read (`--context NAME`)" };
         unknown.push(format!("which backups exist and which were missed: Git does not show it, and {reason}"));
     }
     if let Some(live) = &facts.live {
@@ -20,7 +20,7 @@ pub fn unknowns(facts: &ClockFacts<'_>) -> Vec<String> {
         for Schedule { name, .. } in &facts.backup.schedules {
             let has_backup =
                 facts.backups().into_iter().flatten().any(|backup| backup.schedule.as_deref() == Some(name));
-            if !has_backup && !live.begun.contains_key(name) {
+            if !has_backup && !live.schedule_starts.contains_key(name) {
                 unknown
                     .push(format!("which backups `{name}` missed: it has made none yet, and its start is not known"));
             }
@@ -44,10 +44,10 @@ pub fn warnings(facts: &ClockFacts<'_>) -> Vec<String> {
         warnings.push("there is no schedule: no backup will run by itself".to_owned());
     }
     for schedule in &facts.backup.schedules {
-        let reason = match hazard(&schedule.cron) {
-            Some(Hazard::Every) => "it crashes the operator, and no later schedule runs",
-            Some(Hazard::Unreadable) => "the operator cannot read it, and makes no backup for it",
-            Some(Hazard::ShortChecksum) => {
+        let reason = match find_hazard(&schedule.cron) {
+            Some(CronHazard::Every) => "it crashes the operator, and no later schedule runs",
+            Some(CronHazard::Unreadable) => "the operator cannot read it, and makes no backup for it",
+            Some(CronHazard::ShortChecksum) => {
                 "it crashes the operator when it is due, because its checksum is too short: choose another minute"
             }
             None if is_never_due(facts, schedule) => "that day does not exist",
@@ -92,6 +92,6 @@ fn binlog_expiry_assumption(source: ExpiryFrom) -> Option<&'static str> {
             Some("`expire_logs_days` is 0, the default of MySQL 5.7: nothing in `spec.pxc.configuration` sets it")
         }
         ExpiryFrom::Configuration => Some("the nodes run with the binlog settings of `spec.pxc.configuration`"),
-        ExpiryFrom::Told => None,
+        ExpiryFrom::User => None,
     }
 }

@@ -8,7 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::facts::ClockFacts;
-use super::restore_points::{Good, Restorable};
+use super::restore_points::{RestorePoint, SuccessfulBackup};
 use crate::model::binlog::BinlogExpiry;
 
 /// When the bucket's lifecycle rule deletes backups.
@@ -54,9 +54,9 @@ pub enum FirstLoss {
 }
 
 /// Returns when `backups` (oldest first) expire, or `None` if no lifecycle rule is known.
-pub(super) fn backup_expiries(facts: &ClockFacts<'_>, backups: &[Good]) -> Option<Expiries> {
+pub(super) fn backup_expiries(facts: &ClockFacts<'_>, backups: &[SuccessfulBackup]) -> Option<Expiries> {
     let days = facts.bucket.lifecycle_days?;
-    let expiry = |backup: &Good| earliest_expiry(facts, days, backup.began);
+    let expiry = |backup: &SuccessfulBackup| earliest_expiry(facts, days, backup.began);
     Some(Expiries { days, oldest: backups.first().and_then(expiry), newest: backups.last().and_then(expiry) })
 }
 
@@ -71,7 +71,7 @@ fn earliest_expiry(facts: &ClockFacts<'_>, days: u32, written: Timestamp) -> Opt
 }
 
 /// Returns when binlogs may be purged, or `None` if no binlog storage is configured.
-pub(super) fn binlog_clock(facts: &ClockFacts<'_>, restorable: Option<&Restorable>) -> Option<BinlogClock> {
+pub(super) fn binlog_clock(facts: &ClockFacts<'_>, restorable: Option<&RestorePoint>) -> Option<BinlogClock> {
     facts.backup.pitr.storage.as_ref()?;
     let expiry = facts.binlogs;
     let retention = expiry.seconds.and_then(|seconds| i64::try_from(seconds).ok()).map(SignedDuration::from_secs);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 
-use crate::model::backup::{Backup, Schedule};
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::binlog::BinlogExpiry;
 use crate::model::observed::BackupObject;
 
@@ -14,23 +14,21 @@ pub struct ClockFacts<'a> {
     /// The current time.
     pub now: Timestamp,
     /// `spec.backup` from the live cluster if it was read, otherwise from Git.
-    pub backup: &'a Backup,
+    pub backup: &'a BackupSpec,
     /// How long the nodes keep binlogs.
     pub binlogs: BinlogExpiry,
     /// The names of the storages that are known to have failed.
-    // RENAME: failed_storages
-    pub failed: &'a [String],
+    pub failed_storages: &'a [String],
     /// The bucket's lifecycle and object lock rules.
     pub bucket: BucketRules,
     /// The schedules that a recovery has replaced.
-    pub replaced: Vec<Replaced>,
+    pub replaced: Vec<ReplacedSchedule>,
     /// Whether `spec.pause` is set in Git.
     pub is_paused: bool,
     /// The live state, or `None` if the cluster was not read.
-    pub live: Option<Live<'a>>,
+    pub live: Option<LiveBackupState<'a>>,
     /// Whether reading the cluster was attempted and failed.
-    // RENAME: read_failed
-    pub is_unread: bool,
+    pub read_failed: bool,
 }
 
 /// The age-based rules of a bucket, as stated by the user.
@@ -44,48 +42,41 @@ pub struct BucketRules {
 
 /// A schedule that another has replaced. The runs that it missed before then still count.
 #[derive(Debug, Clone)]
-// RENAME: ReplacedSchedule
-pub struct Replaced {
+pub struct ReplacedSchedule {
     /// The original schedule.
-    // RENAME: original
-    pub was: Schedule,
+    pub original: Schedule,
     /// The name of the new schedule.
-    // RENAME: replacement
-    pub by: String,
+    pub replacement: String,
     /// When the schedule was replaced.
-    // RENAME: replaced_at
-    pub until: Timestamp,
+    pub replaced_at: Timestamp,
 }
 
 /// The state read from the live cluster.
 #[derive(Debug, Clone)]
-// RENAME: LiveBackupState
-pub struct Live<'a> {
+pub struct LiveBackupState<'a> {
     /// The name of the cluster. Backups of other clusters are ignored.
     pub cluster: &'a str,
     /// The Backups of its namespace, in any order.
     pub backups: &'a [BackupObject],
     /// The start time by schedule name, for schedules whose Backups do not show it.
-    // RENAME: schedule_starts
-    pub begun: BTreeMap<String, Timestamp>,
+    pub schedule_starts: BTreeMap<String, Timestamp>,
     /// Whether the cluster is paused, in which case the operator makes no backups.
     pub is_paused: bool,
 }
 
 impl<'a> ClockFacts<'a> {
     /// Creates the input from Git alone, without live state.
-    // RENAME: from_git
-    pub fn of_git(now: Timestamp, backup: &'a Backup, binlogs: BinlogExpiry) -> Self {
+    pub fn from_git(now: Timestamp, backup: &'a BackupSpec, binlogs: BinlogExpiry) -> Self {
         Self {
             now,
             backup,
             binlogs,
-            failed: &[],
+            failed_storages: &[],
             bucket: BucketRules::default(),
             replaced: Vec::new(),
             is_paused: false,
             live: None,
-            is_unread: false,
+            read_failed: false,
         }
     }
 

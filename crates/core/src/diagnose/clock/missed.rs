@@ -7,7 +7,7 @@ use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::facts::{ClockFacts, Live};
+use super::facts::{ClockFacts, LiveBackupState};
 use crate::model::backup::Schedule;
 use crate::model::cron::Cron;
 use crate::model::observed::{BackupObject, BackupState};
@@ -115,10 +115,14 @@ fn runs_without_backup(
 
 /// Returns when the last successful backup started, or else a time just before the first Backup.
 /// The result is never earlier than the start of the schedule.
-fn period_start(live: &Live<'_>, schedule: &Schedule, backups: &[(Timestamp, &BackupObject)]) -> Option<Timestamp> {
+fn period_start(
+    live: &LiveBackupState<'_>,
+    schedule: &Schedule,
+    backups: &[(Timestamp, &BackupObject)],
+) -> Option<Timestamp> {
     let last_success =
         backups.iter().rev().find(|(_, backup)| backup.state == BackupState::Succeeded).map(|(created, _)| *created);
     let before_first_backup = || backups.first().and_then(|(created, _)| created.checked_sub(GRACE).ok());
-    let schedule_start = live.begun.get(&schedule.name).copied();
+    let schedule_start = live.schedule_starts.get(&schedule.name).copied();
     last_success.or_else(before_first_backup).max(schedule_start)
 }

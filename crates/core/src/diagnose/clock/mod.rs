@@ -11,9 +11,9 @@ mod restore_points;
 
 pub use caveats::{assumptions, unknowns, warnings};
 pub use deadlines::{ActBefore, BinlogClock, Expiries, FirstLoss};
-pub use facts::{BucketRules, ClockFacts, Live, Replaced};
+pub use facts::{BucketRules, ClockFacts, LiveBackupState, ReplacedSchedule};
 pub use missed::MissedRuns;
-pub use restore_points::{Good, Pitr, PitrState, Restorable};
+pub use restore_points::{PitrCoverage, PitrState, RestorePoint, SuccessfulBackup};
 
 use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
@@ -30,17 +30,17 @@ pub struct RiskClock {
     /// The source of the data.
     pub from: ClockFrom,
     /// The newest successful backup that is not being deleted. Null if there is none or the cluster was not read.
-    pub newest_backup: Option<Good>,
+    pub newest_backup: Option<SuccessfulBackup>,
     /// The oldest such backup.
-    pub oldest_backup: Option<Good>,
+    pub oldest_backup: Option<SuccessfulBackup>,
     /// If the newest backup is on a failed storage, the newest one that is not.
-    pub newest_elsewhere: Option<Good>,
+    pub newest_elsewhere: Option<SuccessfulBackup>,
     /// Point-in-time recovery.
-    pub point_in_time: Pitr,
+    pub point_in_time: PitrCoverage,
     /// The newest point that a restore could reach.
-    pub restorable: Option<Restorable>,
+    pub restorable: Option<RestorePoint>,
     /// If `restorable` needs a failed storage, the newest restore point that does not.
-    pub restorable_without_failed: Option<Restorable>,
+    pub restorable_without_failed: Option<RestorePoint>,
     /// The seconds since the newest restore point. Changes in this period would be lost.
     pub at_risk_seconds: Option<i64>,
     /// The schedules in the order of `spec.backup`, followed by replaced schedules that missed runs.
@@ -96,15 +96,14 @@ pub struct ScheduleClock {
 }
 
 /// Computes the risk clock.
-// RENAME: compute
-pub fn read(facts: &ClockFacts<'_>) -> RiskClock {
+pub fn compute(facts: &ClockFacts<'_>) -> RiskClock {
     let backups = restore_points::successful_backups(facts);
     let (restorable, restorable_without_failed) = restore_points::newest_restore_points(facts);
     let lifecycle = deadlines::backup_expiries(facts, &backups);
     let binlogs = deadlines::binlog_clock(facts, restorable.as_ref());
     let schedules = facts.backup.schedules.iter().map(|schedule| schedule_clock(facts, schedule, &backups));
     let replaced = facts.replaced.iter().filter_map(|replaced| replaced_schedule_clock(facts, replaced, &backups));
-    let age_in_seconds = |point: &Restorable| facts.now.duration_since(point.at).max(SignedDuration::ZERO).as_secs();
+    let age_in_seconds = |point: &RestorePoint| facts.now.duration_since(point.at).max(SignedDuration::ZERO).as_secs();
     RiskClock {
         at: facts.now,
         from: if facts.live.is_some() { ClockFrom::Cluster } else { ClockFrom::Git },
@@ -126,11 +125,11 @@ pub fn read(facts: &ClockFacts<'_>) -> RiskClock {
     }
 }
 
-fn schedule_clock(facts: &ClockFacts<'_>, schedule: &Schedule, backups: &[Good]) -> ScheduleClock {
+fn schedule_clock(facts: &ClockFacts<'_>, schedule: &Schedule, backups: &[SuccessfulBackup]) -> ScheduleClock {
     let cron = Cron::parse(&schedule.cron);
-    let scheduled: Vec<&Good> =
+    let scheduled: Vec<&SuccessfulBackup> =
         backups.iter().filter(|backup| backup.schedule.as_ref() == Some(&schedule.name)).collect();
-    let (keeps, deletes_data) = schedule.keeps();
+    let (keeps, deletes_data) = schedule.retention();
     let next = match &cron {
         Some(cron) if !facts.is_paused() => cron.runs_after(facts.now).next(),
         _ => None,
@@ -151,7 +150,7 @@ fn schedule_clock(facts: &ClockFacts<'_>, schedule: &Schedule, backups: &[Good])
 /// Returns the backup that retention deletes after one more successful run. `backups` is sorted oldest first.
 ///
 /// Retention counts only successful backups, so an outage alone deletes nothing (docs/operator.md 0).
-fn next_evicted(keep_count: Option<u64>, backups: &[&Good]) -> Option<String> {
+fn next_evicted(keep_count: Option<u64>, backups: &[&SuccessfulBackup]) -> Option<String> {
     if (backups.len() as u64) < keep_count? {
         return None;
     }
@@ -159,11 +158,15 @@ fn next_evicted(keep_count: Option<u64>, backups: &[&Good]) -> Option<String> {
 }
 
 /// Returns the status of a replaced schedule if it missed runs and its replacement has not yet made a backup.
-fn replaced_schedule_clock(facts: &ClockFacts<'_>, replaced: &Replaced, backups: &[Good]) -> Option<ScheduleClock> {
-    let original = &replaced.was;
+fn replaced_schedule_clock(
+    facts: &ClockFacts<'_>,
+    replaced: &ReplacedSchedule,
+    backups: &[SuccessfulBackup],
+) -> Option<ScheduleClock> {
+    let original = &replaced.original;
     let cron = Cron::parse(&original.cron)?;
-    let missed = missed::count_missed_runs(facts, original, &cron, replaced.until)?;
-    let replacement_succeeded = backups.iter().any(|backup| backup.schedule.as_ref() == Some(&replaced.by));
+    let missed = missed::count_missed_runs(facts, original, &cron, replaced.replaced_at)?;
+    let replacement_succeeded = backups.iter().any(|backup| backup.schedule.as_ref() == Some(&replaced.replacement));
     if missed.count() == 0 || replacement_succeeded {
         return None;
     }

@@ -106,7 +106,7 @@ proptest! {
         let backups = backup_objects(start, &runs);
         let now = time_after(start, minutes, 30);
 
-        let clock = read(&live_facts(&now, &spec, &backups));
+        let clock = compute(&live_facts(&now, &spec, &backups));
         let missed = clock.schedules[0].missed.as_ref().map(|missed| missed.without_backup as usize);
         prop_assert_eq!(missed, count_missed_by_brute_force(&Cron::parse(cron).unwrap(), &backups, time(&now)));
     }
@@ -118,7 +118,7 @@ proptest! {
         let runs: Vec<_> = runs.into_iter().filter(|run| run.minute <= minutes).collect();
         let spec = backup_spec(&[("daily", cron)], true);
         let backups = backup_objects(STARTS[0], &runs);
-        let clock_at = |minutes| read(&live_facts(&time_after(STARTS[0], minutes, 0), &spec, &backups));
+        let clock_at = |minutes| compute(&live_facts(&time_after(STARTS[0], minutes, 0), &spec, &backups));
         let earlier = clock_at(minutes);
         let later = clock_at(minutes + more);
 
@@ -141,12 +141,12 @@ proptest! {
         let spec = backup_spec(&[("daily", "*/7 * * * *")], true);
         let mut backups = backup_objects(STARTS[0], &runs);
         let now = time_after(STARTS[0], 1600, 0);
-        let before = read(&live_facts(&now, &spec, &backups.clone()));
+        let before = compute(&live_facts(&now, &spec, &backups.clone()));
 
         let offset = if backups.is_empty() { 0 } else { seed.index(backups.len()) };
         backups.rotate_left(offset);
-        prop_assert_eq!(&read(&live_facts(&now, &spec, &backups)), &before);
+        prop_assert_eq!(&compute(&live_facts(&now, &spec, &backups)), &before);
         backups.reverse();
-        prop_assert_eq!(&read(&live_facts(&now, &spec, &backups)), &before);
+        prop_assert_eq!(&compute(&live_facts(&now, &spec, &backups)), &before);
     }
 }

@@ -13,8 +13,7 @@ use crate::model::observed::{BackupObject, BackupState};
 /// A backup that succeeded.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Good")]
-// RENAME: SuccessfulBackup
-pub struct Good {
+pub struct SuccessfulBackup {
     /// The name of the Backup.
     pub name: String,
     /// The schedule that made it.
@@ -31,8 +30,7 @@ pub struct Good {
 /// A point in time that the cluster can be restored to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Restorable")]
-// RENAME: RestorePoint
-pub struct Restorable {
+pub struct RestorePoint {
     /// The time that the restore reaches.
     pub at: Timestamp,
     /// The Backup that the restore starts from.
@@ -46,8 +44,7 @@ pub struct Restorable {
 /// The status of point-in-time recovery.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Pitr")]
-// RENAME: PitrCoverage
-pub struct Pitr {
+pub struct PitrCoverage {
     /// Whether binlogs are collected.
     pub state: PitrState,
     /// The latest restorable time.
@@ -73,22 +70,25 @@ pub enum PitrState {
 }
 
 /// Returns the backups that succeeded and are not being deleted, the oldest first.
-pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<Good> {
-    let summarize = |(time, backup): (Timestamp, &BackupObject)| Good {
+pub(super) fn successful_backups(facts: &ClockFacts<'_>) -> Vec<SuccessfulBackup> {
+    let summarize = |(time, backup): (Timestamp, &BackupObject)| SuccessfulBackup {
         at: time,
         began: backup.meta.created.map_or(time, |created| created.min(time)),
         name: backup.meta.name.clone(),
         schedule: backup.schedule.as_deref().map(str::to_owned),
         storage: backup.storage.clone(),
     };
-    let mut backups: Vec<Good> = usable_backups(facts).map(summarize).collect();
+    let mut backups: Vec<SuccessfulBackup> = usable_backups(facts).map(summarize).collect();
     backups.sort_by(|a, b| (a.at, &a.name).cmp(&(b.at, &b.name)));
     backups
 }
 
 /// If the newest backup is on a failed storage, returns the newest one that is not.
-pub(super) fn newest_on_working_storage(facts: &ClockFacts<'_>, backups: &[Good]) -> Option<Good> {
-    let has_failed = |backup: &&Good| facts.failed.contains(&backup.storage);
+pub(super) fn newest_on_working_storage(
+    facts: &ClockFacts<'_>,
+    backups: &[SuccessfulBackup],
+) -> Option<SuccessfulBackup> {
+    let has_failed = |backup: &&SuccessfulBackup| facts.failed_storages.contains(&backup.storage);
     if !has_failed(&backups.last()?) {
         return None;
     }
@@ -96,33 +96,33 @@ pub(super) fn newest_on_working_storage(facts: &ClockFacts<'_>, backups: &[Good]
 }
 
 /// Returns the newest restore point and, if that needs a failed storage, the newest one that does not.
-pub(super) fn newest_restore_points(facts: &ClockFacts<'_>) -> (Option<Restorable>, Option<Restorable>) {
+pub(super) fn newest_restore_points(facts: &ClockFacts<'_>) -> (Option<RestorePoint>, Option<RestorePoint>) {
     let points = all_restore_points(facts);
     // On a tie, prefer the point that needs no failed storage.
-    let sort_key = |point: &&Restorable| (point.at, point.needs.is_none(), point.by_binlogs, point.backup.clone());
+    let sort_key = |point: &&RestorePoint| (point.at, point.needs.is_none(), point.by_binlogs, point.backup.clone());
     let newest = points.iter().max_by_key(sort_key).cloned();
     let needs_failed = newest.as_ref().is_some_and(|point| point.needs.is_some());
     let available = points.iter().filter(|point| needs_failed && point.needs.is_none()).max_by_key(sort_key);
     (newest, available.cloned())
 }
 
-fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<Restorable> {
-    let find_failed = |storage: &str| facts.failed.iter().find(|name| *name == storage);
+fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<RestorePoint> {
+    let find_failed = |storage: &str| facts.failed_storages.iter().find(|name| *name == storage);
     let failed_binlog_storage = facts.backup.pitr.storage.as_deref().and_then(find_failed);
 
     let mut points = Vec::new();
     for (completed, backup) in usable_backups(facts) {
         let failed_storage = find_failed(&backup.storage);
-        points.push(Restorable {
+        points.push(RestorePoint {
             at: completed,
             backup: backup.meta.name.clone(),
             by_binlogs: false,
             needs: failed_storage.cloned(),
         });
-        if let Some(time) = backup.restorable
+        if let Some(time) = backup.latest_restorable_time
             && backup.pitr_ready != Some(false)
         {
-            points.push(Restorable {
+            points.push(RestorePoint {
                 at: time,
                 backup: backup.meta.name.clone(),
                 by_binlogs: true,
@@ -134,12 +134,12 @@ fn all_restore_points(facts: &ClockFacts<'_>) -> Vec<Restorable> {
 }
 
 /// Returns how far point-in-time recovery reaches.
-pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> Pitr {
+pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> PitrCoverage {
     let newest =
         usable_backups(facts).max_by_key(|(time, backup)| (*time, &backup.meta.name)).map(|(_, newest)| newest);
     let gap = newest.filter(|newest| newest.pitr_ready == Some(false)).map(|newest| newest.meta.name.clone());
     let ready = usable_backups(facts).map(|(_, backup)| backup).filter(|backup| backup.pitr_ready != Some(false));
-    let restorable_times = ready.filter_map(|backup| backup.restorable);
+    let restorable_times = ready.filter_map(|backup| backup.latest_restorable_time);
     let (state, until, backup) = match (gap, restorable_times.max()) {
         _ if !facts.backup.pitr.enabled => (PitrState::Off, None, None),
         _ if facts.live.is_none() => (PitrState::On, None, None),
@@ -147,8 +147,8 @@ pub(super) fn pitr_coverage(facts: &ClockFacts<'_>) -> Pitr {
         (None, Some(until)) => (PitrState::Until, Some(until), None),
         (None, None) => (PitrState::Unknown, None, None),
     };
-    let failed = facts.failed.iter().find(|name| facts.backup.pitr_on() == Some(name.as_str()));
-    Pitr { state, until, backup, failed_storage: failed.cloned() }
+    let failed = facts.failed_storages.iter().find(|name| facts.backup.active_pitr_storage() == Some(name.as_str()));
+    PitrCoverage { state, until, backup, failed_storage: failed.cloned() }
 }
 
 /// Returns the successful Backups that are not being deleted, each with its completion time.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::binlog::BinlogExpiry;
 use crate::model::observed::BackupObject;
 
@@ -12,7 +12,7 @@ pub(super) fn time(text: &str) -> Timestamp {
 }
 
 /// Returns a `spec.backup` with the given `(name, cron)` schedules.
-pub(super) fn backup_spec(schedules: &[(&str, &str)], pitr: bool) -> Backup {
+pub(super) fn backup_spec(schedules: &[(&str, &str)], pitr: bool) -> BackupSpec {
     let schedules: Vec<Value> = schedules
         .iter()
         .map(|(name, cron)| {
@@ -22,12 +22,12 @@ pub(super) fn backup_spec(schedules: &[(&str, &str)], pitr: bool) -> Backup {
         .collect();
     let storage = json!({"type": "s3", "s3": {"bucket": "b", "endpointUrl": "https://minio.a.example:9000"}});
     let pitr = json!({"enabled": pitr, "storageName": "minio-a"});
-    Backup::read(&json!({"schedule": schedules, "storages": {"minio-a": storage}, "pitr": pitr})).unwrap()
+    BackupSpec::from_value(&json!({"schedule": schedules, "storages": {"minio-a": storage}, "pitr": pitr})).unwrap()
 }
 
 /// Returns a Backup that `schedule` created at the given time.
 pub(super) fn backup_with_status(schedule: &str, created: &str, status: &Value) -> BackupObject {
-    BackupObject::read(&json!({
+    BackupObject::from_value(&json!({
         "metadata": {"name": format!("cron-{schedule}-{created}"), "creationTimestamp": created,
             "labels": {"percona.com/backup-ancestor": format!("1a2b3-{schedule}")}},
         "spec": {"pxcCluster": "cluster1", "storageName": "minio-a"},
@@ -42,9 +42,9 @@ pub(super) fn successful_backup(schedule: &str, created: &str) -> BackupObject {
 }
 
 /// Returns the clock's input for a live cluster with these Backups.
-pub(super) fn live_facts<'a>(now: &str, spec: &'a Backup, backups: &'a [BackupObject]) -> ClockFacts<'a> {
-    let live = Live { cluster: "cluster1", backups, begun: [].into(), is_paused: false };
-    ClockFacts { live: Some(live), ..ClockFacts::of_git(time(now), spec, BinlogExpiry::read(&Value::Null)) }
+pub(super) fn live_facts<'a>(now: &str, spec: &'a BackupSpec, backups: &'a [BackupObject]) -> ClockFacts<'a> {
+    let live = LiveBackupState { cluster: "cluster1", backups, schedule_starts: [].into(), is_paused: false };
+    ClockFacts { live: Some(live), ..ClockFacts::from_git(time(now), spec, BinlogExpiry::from_cluster(&Value::Null)) }
 }
 
 impl RiskClock {
@@ -69,9 +69,9 @@ fn counts_skipped_failed_and_unfinished_runs() {
         backup_with_status("daily", "2026-11-21T03:00:12Z", &json!({"state": "Failed"})),
         backup_with_status("daily", "2026-11-24T03:00:12Z", &json!({"state": "Running"})),
     ];
-    backups[1].restorable = Some(time("2026-11-21T03:01:00Z"));
+    backups[1].latest_restorable_time = Some(time("2026-11-21T03:01:00Z"));
 
-    let clock = read(&live_facts("2026-11-24T10:13:00Z", &spec, &backups));
+    let clock = compute(&live_facts("2026-11-24T10:13:00Z", &spec, &backups));
 
     let missed = clock.schedules[0].missed.as_ref().unwrap();
     let span = (Some(time("2026-11-22T03:00:00Z")), Some(time("2026-11-23T03:00:00Z")));
@@ -97,14 +97,15 @@ fn counts_skipped_failed_and_unfinished_runs() {
 fn a_run_has_two_minutes_to_make_its_backup() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], false);
     let backups = [successful_backup("daily", "2026-11-21T03:00:12Z")];
-    let missed = |now: &str| read(&live_facts(now, &spec, &backups)).schedules[0].missed.clone().unwrap().count();
+    let missed = |now: &str| compute(&live_facts(now, &spec, &backups)).schedules[0].missed.clone().unwrap().count();
     assert_eq!(["2026-11-22T03:00:30Z", "2026-11-22T03:01:59Z", "2026-11-22T03:02:00Z"].map(missed), [0, 0, 1]);
 }
 
 #[test]
 fn git_alone_gives_due_times_but_no_backups() {
     let spec = backup_spec(&[("daily", "CRON_TZ=Europe/Berlin 0 3 * * *"), ("odd", "@every 1h")], true);
-    let clock = read(&ClockFacts::of_git(time("2026-11-24T10:00:00Z"), &spec, BinlogExpiry::read(&Value::Null)));
+    let clock =
+        compute(&ClockFacts::from_git(time("2026-11-24T10:00:00Z"), &spec, BinlogExpiry::from_cluster(&Value::Null)));
     assert_eq!((clock.from, &clock.newest_backup, &clock.restorable), (ClockFrom::Git, &None, &None));
     assert_eq!((clock.point_in_time.state, clock.act_before, clock.lifecycle), (PitrState::On, None, None));
     assert_eq!(clock.schedules[0].next, Some(time("2026-11-25T02:00:00Z")));
@@ -130,8 +131,8 @@ fn git_alone_gives_due_times_but_no_backups() {
 fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
     let warnings_and_due = |crons: &[(&str, &str)], is_paused: bool| {
         let spec = backup_spec(crons, false);
-        let facts = ClockFacts::of_git(time("2026-11-24T10:00:00Z"), &spec, BinlogExpiry::read(&Value::Null));
-        let clock = read(&ClockFacts { is_paused, ..facts });
+        let facts = ClockFacts::from_git(time("2026-11-24T10:00:00Z"), &spec, BinlogExpiry::from_cluster(&Value::Null));
+        let clock = compute(&ClockFacts { is_paused, ..facts });
         (clock.warnings, clock.schedules.iter().map(|schedule| schedule.next.is_some()).collect::<Vec<_>>())
     };
     let unreadable = "the operator cannot read it, and makes no backup for it";
@@ -162,8 +163,8 @@ fn warns_about_bad_crons_a_paused_cluster_and_no_schedule() {
 #[test]
 fn reports_a_failed_read_as_the_reason_for_unknown_backups() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], false);
-    let facts = ClockFacts::of_git(time("2026-11-24T10:00:00Z"), &spec, BinlogExpiry::read(&Value::Null));
-    let clock = read(&ClockFacts { is_unread: true, ..facts });
+    let facts = ClockFacts::from_git(time("2026-11-24T10:00:00Z"), &spec, BinlogExpiry::from_cluster(&Value::Null));
+    let clock = compute(&ClockFacts { read_failed: true, ..facts });
     let expected = "which backups exist and which were missed: Git does not show it, and the cluster could not be read";
     assert_eq!(clock.unknown[0], expected);
 }
@@ -173,16 +174,16 @@ fn binlog_deadline_is_newest_restore_point_plus_expiry() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], true);
     let backups = [successful_backup("daily", "2026-11-21T03:00:00Z")];
     let deadlines = |expiry: BinlogExpiry, now: &str| {
-        let clock = read(&ClockFacts { binlogs: expiry, ..live_facts(now, &spec, &backups) });
+        let clock = compute(&ClockFacts { binlogs: expiry, ..live_facts(now, &spec, &backups) });
         (clock.binlogs.unwrap().safe_until, clock.act_before)
     };
     let until = time("2026-11-21T03:07:10Z");
     let deadline = |is_past| Some(ActBefore { at: until, reason: FirstLoss::BinlogsPurged, is_past });
-    assert_eq!(deadlines(BinlogExpiry::told(10), "2026-11-21T03:07:09Z"), (Some(until), deadline(false)));
-    assert_eq!(deadlines(BinlogExpiry::told(10), "2026-11-22T03:00:00Z"), (Some(until), deadline(true)));
-    assert_eq!(deadlines(BinlogExpiry::told(0), "2026-11-22T03:00:00Z"), (None, None));
-    let without_pitr = Backup::read(&json!({"schedule": [], "storages": {}})).unwrap();
-    assert_eq!(read(&live_facts("2026-11-22T03:00:00Z", &without_pitr, &backups)).binlogs, None);
+    assert_eq!(deadlines(BinlogExpiry::from_user(10), "2026-11-21T03:07:09Z"), (Some(until), deadline(false)));
+    assert_eq!(deadlines(BinlogExpiry::from_user(10), "2026-11-22T03:00:00Z"), (Some(until), deadline(true)));
+    assert_eq!(deadlines(BinlogExpiry::from_user(0), "2026-11-22T03:00:00Z"), (None, None));
+    let without_pitr = BackupSpec::from_value(&json!({"schedule": [], "storages": {}})).unwrap();
+    assert_eq!(compute(&live_facts("2026-11-22T03:00:00Z", &without_pitr, &backups)).binlogs, None);
 }
 
 #[test]
@@ -192,7 +193,7 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
         [successful_backup("daily", "2026-11-20T23:58:00Z"), successful_backup("daily", "2026-11-21T23:58:00Z")];
     let expiry_times = |lifecycle_days, lock_days| {
         let bucket = BucketRules { lifecycle_days: Some(lifecycle_days), lock_days };
-        let clock = read(&ClockFacts { bucket, ..live_facts("2026-11-22T03:00:00Z", &spec, &backups) });
+        let clock = compute(&ClockFacts { bucket, ..live_facts("2026-11-22T03:00:00Z", &spec, &backups) });
         let expiries = clock.lifecycle.unwrap();
         (expiries.oldest.unwrap().to_string(), expiries.newest.unwrap().to_string())
     };
@@ -200,7 +201,7 @@ fn backups_expire_at_midnight_unless_object_lock_lasts_longer() {
     assert_eq!(expiry_times(7, Some(10)), ("2026-11-30T23:58:00Z".to_owned(), "2026-12-01T23:58:00Z".to_owned()));
 
     let bucket = BucketRules { lifecycle_days: Some(1), lock_days: None };
-    let clock = read(&ClockFacts { bucket, ..live_facts("2026-11-22T03:00:00Z", &spec, &backups) });
+    let clock = compute(&ClockFacts { bucket, ..live_facts("2026-11-22T03:00:00Z", &spec, &backups) });
     let first = ActBefore { at: time("2026-11-23T00:00:00Z"), reason: FirstLoss::NewestExpires, is_past: false };
     assert_eq!(clock.act_before, Some(first));
 }
@@ -210,9 +211,9 @@ fn binlog_gap_limits_restore_to_the_full_backup() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], true);
     let mut backups =
         [successful_backup("daily", "2026-11-20T03:00:00Z"), successful_backup("daily", "2026-11-21T03:00:00Z")];
-    backups[1].restorable = Some(time("2026-11-21T09:00:00Z"));
+    backups[1].latest_restorable_time = Some(time("2026-11-21T09:00:00Z"));
     backups[1].pitr_ready = Some(false);
-    let clock = read(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
+    let clock = compute(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
     let pitr = &clock.point_in_time;
     assert_eq!((pitr.state, pitr.backup.as_deref()), (PitrState::Gap, Some("cron-daily-2026-11-21T03:00:00Z")));
     assert_eq!(clock.at_risk_seconds, Some(7 * 3600));
@@ -225,7 +226,7 @@ fn ignores_terminating_backups_and_those_of_other_clusters() {
         [successful_backup("daily", "2026-11-20T03:00:00Z"), successful_backup("daily", "2026-11-21T03:00:00Z")];
     backups[0].meta.deleted = Some(time("2026-11-21T04:00:00Z"));
     backups[1].cluster = "cluster2".to_owned();
-    let clock = read(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
+    let clock = compute(&live_facts("2026-11-21T10:07:00Z", &spec, &backups));
     assert_eq!((clock.from, clock.newest_backup, clock.at_risk_seconds), (ClockFrom::Cluster, None, None));
     assert_eq!(clock.being_deleted, ["cron-daily-2026-11-20T03:00:00Z"]);
 }
@@ -237,8 +238,10 @@ fn finds_newest_backup_on_a_working_storage() {
         [successful_backup("daily", "2026-11-20T03:00:00Z"), successful_backup("daily", "2026-11-21T03:00:00Z")];
     backups[0].storage = "minio-b".to_owned();
     let failed = ["minio-a".to_owned()];
-    let elsewhere =
-        |failed| read(&ClockFacts { failed, ..live_facts("2026-11-21T10:00:00Z", &spec, &backups) }).newest_elsewhere;
+    let elsewhere = |failed| {
+        compute(&ClockFacts { failed_storages: failed, ..live_facts("2026-11-21T10:00:00Z", &spec, &backups) })
+            .newest_elsewhere
+    };
     assert_eq!(elsewhere(&failed).map(|backup| backup.storage).as_deref(), Some("minio-b"));
     assert_eq!(elsewhere(&[]), None);
 }
@@ -247,16 +250,16 @@ fn finds_newest_backup_on_a_working_storage() {
 fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], false);
     let mut facts = live_facts("2026-11-24T10:00:00Z", &spec, &[]);
-    let clock = read(&facts);
+    let clock = compute(&facts);
     assert_eq!(clock.schedules[0].missed, None);
     assert_eq!(clock.unknown[0], "which backups `daily` missed: it has made none yet, and its start is not known");
 
     let live = facts.live.as_mut().unwrap();
-    live.begun = [("daily".to_owned(), time("2026-11-22T12:00:00Z"))].into();
-    assert_eq!(read(&facts).schedules[0].missed.as_ref().unwrap().without_backup, 2);
+    live.schedule_starts = [("daily".to_owned(), time("2026-11-22T12:00:00Z"))].into();
+    assert_eq!(compute(&facts).schedules[0].missed.as_ref().unwrap().without_backup, 2);
 
     facts.live.as_mut().unwrap().is_paused = true;
-    let clock = read(&facts);
+    let clock = compute(&facts);
     assert_eq!(clock.schedules[0].missed.as_ref().unwrap().count(), 0);
     assert_eq!(clock.unknown[0], "when the next backup runs: the cluster is paused, and the operator makes none");
 }
@@ -265,7 +268,7 @@ fn missed_runs_are_unknown_without_a_backup_or_a_start_time() {
 fn backup_dated_in_the_future_means_zero_risk() {
     let spec = backup_spec(&[("daily", "0 3 * * *")], false);
     let backups = [successful_backup("daily", "2026-11-21T03:00:00Z")];
-    let clock = read(&live_facts("2026-11-20T10:00:00Z", &spec, &backups));
+    let clock = compute(&live_facts("2026-11-20T10:00:00Z", &spec, &backups));
     assert_eq!(clock.at_risk_seconds, Some(0));
     assert_eq!(clock.schedules[0].missed.as_ref().unwrap().count(), 0);
 }
@@ -274,11 +277,12 @@ fn backup_dated_in_the_future_means_zero_risk() {
 fn missed_runs_of_a_replaced_schedule_count_until_the_replacement_succeeds() {
     let spec = backup_spec(&[("daily-x", "0 3 * * *")], false);
     let original = Schedule { name: "daily".to_owned(), ..spec.schedules[0].clone() };
-    let replaced = Replaced { was: original, by: "daily-x".to_owned(), until: time("2026-11-25T09:00:00Z") };
+    let replaced =
+        ReplacedSchedule { original, replacement: "daily-x".to_owned(), replaced_at: time("2026-11-25T09:00:00Z") };
     let missed_runs = |backups: &[BackupObject]| {
         let mut facts = live_facts("2026-11-26T10:00:00Z", &spec, backups);
-        facts.live.as_mut().unwrap().begun = [("daily-x".to_owned(), replaced.until)].into();
-        let clock = read(&ClockFacts { replaced: vec![replaced.clone()], ..facts });
+        facts.live.as_mut().unwrap().schedule_starts = [("daily-x".to_owned(), replaced.replaced_at)].into();
+        let clock = compute(&ClockFacts { replaced: vec![replaced.clone()], ..facts });
         let missed = |(schedule, missed): (&ScheduleClock, &MissedRuns)| (schedule.name.clone(), missed.count());
         (clock.missed_runs().map(missed).collect::<Vec<_>>(), first_missed_run(&clock))
     };
@@ -298,9 +302,10 @@ fn reports_restore_points_with_and_without_the_failed_storage() {
     let mut backups =
         [successful_backup("daily", "2026-11-20T03:00:00Z"), successful_backup("daily", "2026-11-21T03:00:00Z")];
     backups[0].storage = "minio-b".to_owned();
-    backups[0].restorable = Some(time("2026-11-20T05:00:00Z"));
+    backups[0].latest_restorable_time = Some(time("2026-11-20T05:00:00Z"));
     let restore_points = |failed: &[String]| {
-        let clock = read(&ClockFacts { failed, ..live_facts("2026-11-21T10:00:00Z", &spec, &backups) });
+        let clock =
+            compute(&ClockFacts { failed_storages: failed, ..live_facts("2026-11-21T10:00:00Z", &spec, &backups) });
         let point = clock.restorable.unwrap();
         let fallback = clock.restorable_without_failed;
         let failed = clock.point_in_time.failed_storage;

@@ -94,7 +94,7 @@ impl LocalCharts {
         let installed: BTreeSet<RepoPath> = known.iter().flat_map(|release| RepoPath::parse(&release.chart)).collect();
         let mut releases = Vec::new();
         for (folder, chart) in &self.0 {
-            let is_vendored = folder.name() == CHART && folder.folders().any(|outer| self.0.contains_key(&outer));
+            let is_vendored = folder.name() == CHART && folder.ancestors().any(|outer| self.0.contains_key(&outer));
             if installed.contains(folder) || is_vendored {
                 continue;
             }
@@ -115,7 +115,7 @@ impl LocalCharts {
 
 /// Returns the folder of the chart that has `file` among its templates.
 pub(in crate::discovery) fn chart_of_template(scan: &TreeScan<'_>, file: &RepoPath) -> Option<RepoPath> {
-    file.folders()
+    file.ancestors()
         .filter(|folder| folder.name() == "templates")
         .map(|folder| folder.parent())
         .find(|folder| has_file(scan, folder, "Chart.yaml"))

@@ -10,13 +10,13 @@ use super::{CandidateFiles, argo};
 use crate::discovery::application_set::generate_applications;
 use crate::discovery::deployment::DeployClaim;
 use crate::discovery::rendering::{BuildInput, ResourceIndex, SourceFiles, UNAPPLIED_PATCHES, parse_objects};
-use crate::discovery::{SurveyedTree, closure, kustomization};
+use crate::discovery::{IndexedTree, kustomization, list_build_inputs};
 use crate::kustomize::Cache;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
 
-pub(super) fn find_releases(tree: &SurveyedTree<'_>, candidates: &CandidateFiles) -> anyhow::Result<Vec<Release>> {
+pub(super) fn find_releases(tree: &IndexedTree<'_>, candidates: &CandidateFiles) -> anyhow::Result<Vec<Release>> {
     let written = find_release_objects(tree, candidates);
     if written.is_empty() {
         return Ok(Vec::new());
@@ -68,7 +68,7 @@ fn can_install_chart(object: &Object) -> bool {
     )
 }
 
-fn find_release_objects(tree: &SurveyedTree<'_>, candidates: &CandidateFiles) -> BTreeMap<RepoPath, Vec<Object>> {
+fn find_release_objects(tree: &IndexedTree<'_>, candidates: &CandidateFiles) -> BTreeMap<RepoPath, Vec<Object>> {
     let flux = candidates.iter().filter(|(_, text)| text.contains("HelmRelease"));
     let argo = tree.scan.owners.iter().filter(|file| file.text.contains("argoproj.io/"));
 
@@ -83,10 +83,7 @@ fn find_release_objects(tree: &SurveyedTree<'_>, candidates: &CandidateFiles) ->
 }
 
 /// Returns the builds that contain indexed files, each with the claim that deploys it, if there is one.
-fn find_builds<'a>(
-    tree: &'a SurveyedTree<'_>,
-    index: &ResourceIndex<'_>,
-) -> Vec<(BuildInput, Option<&'a DeployClaim>)> {
+fn find_builds<'a>(tree: &'a IndexedTree<'_>, index: &ResourceIndex<'_>) -> Vec<(BuildInput, Option<&'a DeployClaim>)> {
     let mut builds = Vec::new();
     let mut deployed = BTreeSet::new();
     for deployment in tree.owners.all_deployments() {
@@ -104,7 +101,7 @@ fn find_builds<'a>(
 
 /// Collects the files that a build reads, and those that may patch the backup values of a release.
 fn describe_build<'a>(
-    tree: &SurveyedTree<'_>,
+    tree: &IndexedTree<'_>,
     candidates: &'a CandidateFiles,
     input: &BuildInput,
     claim: Option<&DeployClaim>,
@@ -112,7 +109,7 @@ fn describe_build<'a>(
     let mut files = input.files.clone();
     for folder in input.resources.iter().chain(&input.components) {
         // A kustomization that cannot be read makes the rendering inexact, which is reported.
-        files.extend(closure(tree.scan.files, folder).unwrap_or_default());
+        files.extend(list_build_inputs(tree.scan.files, folder).unwrap_or_default());
     }
 
     let patching_owner = claim.map(|claim| &claim.owner.file).filter(|_| input.settings.contains_key("patches"));
@@ -130,8 +127,8 @@ fn describe_build<'a>(
 }
 
 fn substitute_variables(release: &mut Release, substitution: &Substitution) {
-    release.name = release.name.as_deref().map(|name| substitution.text(name));
+    release.name = release.name.as_deref().map(|name| substitution.apply_to_str(name));
     for layer in &mut release.layers {
-        substitution.fill(&mut layer.values);
+        substitution.apply(&mut layer.values);
     }
 }

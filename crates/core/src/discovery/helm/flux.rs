@@ -51,7 +51,7 @@ impl<'a> HelmReleaseReader<'a> {
                 for text in data.filter_map(|(_, value)| value.as_str()) {
                     files_by_text.entry(text.to_owned()).or_default().push(file);
                 }
-                if let Some(chart) = object.text("/spec/chart").or(object.text("/spec/url")) {
+                if let Some(chart) = object.string_at("/spec/chart").or(object.string_at("/spec/url")) {
                     chart_sources.insert(format!("{}/{}", object.id.kind, object.id.name), chart.to_owned());
                 }
             }
@@ -93,10 +93,10 @@ impl<'a> HelmReleaseReader<'a> {
     }
 
     fn chart_of<'s>(&'s self, object: &'s Object) -> &'s str {
-        let kind = object.text("/spec/chartRef/kind").unwrap_or_default();
-        let name = object.text("/spec/chartRef/name").unwrap_or_default();
+        let kind = object.string_at("/spec/chartRef/kind").unwrap_or_default();
+        let name = object.string_at("/spec/chartRef/name").unwrap_or_default();
         let referenced = self.chart_sources.get(&format!("{kind}/{name}")).map_or(name, String::as_str);
-        object.text("/spec/chart/spec/chart").unwrap_or(referenced)
+        object.string_at("/spec/chart/spec/chart").unwrap_or(referenced)
     }
 
     /// Reads an entry of `valuesFrom`, preferably from the same build. The content of a Secret is never read.

@@ -13,7 +13,7 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::SurveyedTree;
+use super::IndexedTree;
 use super::rendering::{parse_objects, read_text};
 use super::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::model::path::RepoPath;
@@ -43,7 +43,7 @@ pub(super) fn is_candidate(text: &str) -> bool {
 /// Returns the clusters of all releases. `templates` are the chart templates that have a cluster, and `scripts` the
 /// files of other languages that may install a chart.
 pub(super) fn find_clusters(
-    tree: &SurveyedTree<'_>,
+    tree: &IndexedTree<'_>,
     templates: &[RepoPath],
     scripts: &[RepoPath],
 ) -> anyhow::Result<Vec<UnmanagedCluster>> {

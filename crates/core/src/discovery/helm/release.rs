@@ -11,8 +11,8 @@ use crate::discovery::rendering::read_text;
 use crate::discovery::scan::TreeScan;
 use crate::discovery::unmanaged::{ClusterOrigin, UnmanagedCluster};
 use crate::kustomize::files::Entry;
-use crate::model::backup::Backup;
-use crate::model::object::below;
+use crate::model::backup::BackupSpec;
+use crate::model::object::child_pointer;
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
@@ -37,7 +37,7 @@ impl ValuesLayer {
     /// Parses values. Encrypted values and templates count as unread.
     pub(super) fn parse(file: &RepoPath, text: &str) -> Self {
         let files = vec![file.clone()];
-        match yaml::documents(text) {
+        match yaml::parse_documents(text) {
             Ok(documents) if documents.iter().all(|document| document.get("sops").is_none()) => {
                 Self { files, values: merge_all(&documents), unread: None }
             }
@@ -108,7 +108,7 @@ impl Release {
         if let Some(chart) = chart {
             let enabled = chart.dependencies.iter().filter(|dependency| dependency.is_enabled(&values));
             for dependency in enabled {
-                origins.insert(below("", &dependency.key) + "/backup", ClusterOrigin::Chart(CHART.to_owned()));
+                origins.insert(child_pointer("", &dependency.key) + "/backup", ClusterOrigin::Chart(CHART.to_owned()));
             }
             if let Some(template) = &chart.template {
                 let pointer = find_backup_values(&values, "").into_iter().find(|found| !origins.contains_key(found));
@@ -150,7 +150,7 @@ impl Release {
             origin,
             file: self.file.clone(),
             settings_files,
-            backup: Backup::read(settings.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
+            backup: BackupSpec::from_value(settings.unwrap_or(&Value::Null)).ok().filter(|_| has_known_shape),
             unread: self.layers.iter().filter_map(|layer| layer.unread.clone()).collect(),
         }
     }
@@ -176,6 +176,6 @@ fn find_backup_values(value: &Value, pointer: &str) -> Vec<String> {
     fields
         .chain(elements)
         .filter(|(key, _)| key != SIMILAR_CHART)
-        .flat_map(|(key, child)| find_backup_values(child, &below(pointer, &key)))
+        .flat_map(|(key, child)| find_backup_values(child, &child_pointer(pointer, &key)))
         .collect()
 }

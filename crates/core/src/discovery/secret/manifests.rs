@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Candidate, SecretTree};
 use crate::discovery::kustomization::{self, Kustomization};
-use crate::discovery::{Owner, Root, argo, closure, documents, scan};
+use crate::discovery::{Owner, Root, argo, documents, list_build_inputs, scan};
 use crate::kustomize::encoding::likely_text;
 use crate::kustomize::files::{Entry, Files};
 use crate::model::cluster::ClusterId;
@@ -160,7 +160,7 @@ impl Manifests {
         }
 
         let is_shared =
-            !yaml::documents(&text).is_ok_and(|documents| documents.len() == 1 && documents[0] == first.value);
+            !yaml::parse_documents(&text).is_ok_and(|documents| documents.len() == 1 && documents[0] == first.value);
         self.files.insert(file, SecretFile { objects, is_shared });
         Ok(())
     }
@@ -205,7 +205,7 @@ impl Candidate<'_> {
 /// Returns the files that a root's build reads, or none if the root is broken.
 pub(super) fn list_inputs(files: &dyn Files, root: &Root) -> BTreeSet<RepoPath> {
     match root.kustomization {
-        Some(_) => closure(files, &root.path).unwrap_or_default(),
+        Some(_) => list_build_inputs(files, &root.path).unwrap_or_default(),
         None => root.manifests.iter().cloned().collect(),
     }
 }
@@ -229,7 +229,7 @@ fn read_generators(text: &str) -> Vec<Value> {
 }
 
 fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
-    if let Some(name) = object.made_secret() {
+    if let Some(name) = object.provided_secret_name() {
         return [SecretRole::Secret(name.to_owned())].into();
     }
 
@@ -237,7 +237,7 @@ fn list_roles(object: &Object) -> BTreeSet<SecretRole> {
         kind @ ("SecretStore" | "ClusterSecretStore") => {
             [SecretRole::Store { kind: kind.to_owned(), name: object.id.name.clone() }].into()
         }
-        "HelmRelease" if object.text("/spec/chart/spec/chart") == Some("sealed-secrets") => {
+        "HelmRelease" if object.string_at("/spec/chart/spec/chart") == Some("sealed-secrets") => {
             [SecretRole::SealingController].into()
         }
         // The schema of another operator is not known, so any name in its object may be that of the Secret.

@@ -56,7 +56,7 @@ impl SiteMap {
         let mut map = Self::default();
         for cluster in tree.clusters {
             let site = map.roots.entry(cluster.id.root.clone()).or_default();
-            site.clusters.insert(cluster.id.short());
+            site.clusters.insert(cluster.id.namespaced_name());
             site.context = site.context.take().or_else(|| tree.contexts.get(&cluster.id).cloned());
         }
 

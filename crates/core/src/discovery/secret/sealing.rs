@@ -66,15 +66,15 @@ fn has_generic_name(file: &RepoPath) -> bool {
 /// Returns the Service that the chart of a Flux `HelmRelease` creates.
 fn read_controller(candidate: Candidate<'_>) -> Option<SealingController> {
     let object = candidate.object;
-    let target = object.text("/spec/targetNamespace");
-    let release = match (object.text("/spec/releaseName"), target) {
+    let target = object.string_at("/spec/targetNamespace");
+    let release = match (object.string_at("/spec/releaseName"), target) {
         (Some(name), _) => name.to_owned(),
         (None, Some(target)) => format!("{target}-{}", object.id.name),
         (None, None) => object.id.name.clone(),
     };
 
-    let chart = object.text("/spec/values/nameOverride").unwrap_or("sealed-secrets");
-    let name = match object.text("/spec/values/fullnameOverride") {
+    let chart = object.string_at("/spec/values/nameOverride").unwrap_or("sealed-secrets");
+    let name = match object.string_at("/spec/values/fullnameOverride") {
         Some(name) => name.to_owned(),
         None if object.value["spec"].get("valuesFrom").is_some() => return None,
         None if release.contains(chart) => release,

@@ -26,7 +26,7 @@ const COMPONENT: [(&str, &str); 3] = [
 ];
 
 /// Runs discovery on `COMPONENT` plus the `owners` manifests.
-fn discover_with(owners: &[&str], remote: Option<&str>) -> Survey {
+fn discover_with(owners: &[&str], remote: Option<&str>) -> RepoDiscovery {
     let names: Vec<String> = (0..owners.len()).map(|index| format!("flux/{index}.yaml")).collect();
     let owners = names.iter().zip(owners).map(|(name, text)| (name.as_str(), *text));
     let mut tree = TestRepo::new(&COMPONENT.into_iter().chain(owners).collect::<Vec<_>>());
@@ -37,7 +37,7 @@ fn discover_with(owners: &[&str], remote: Option<&str>) -> Survey {
 }
 
 /// Asserts that `apps/wiki` is the only root, and returns the names of its owners.
-fn owner_names(discovery: &Survey) -> Vec<&str> {
+fn owner_names(discovery: &RepoDiscovery) -> Vec<&str> {
     assert_eq!(root_paths(discovery), "apps/wiki", "{:?}", discovery.findings);
     discovery.roots[0].owners().map(|owner| owner.object.rsplit(['/', ' ']).next().unwrap()).collect()
 }

@@ -70,7 +70,7 @@ fn base_of_a_broken_overlay_does_not_become_a_root() {
             );
 
             // The overlay still counts as deployed. Otherwise a preview would show it as deleted.
-            let deployed = deployed(&tree, &tree.paths(), &[]).unwrap();
+            let deployed = find_deployed_roots(&tree, &tree.paths(), &[]).unwrap();
             assert_eq!(deployed.iter().map(|root| root.path.as_str()).collect::<Vec<_>>(), ["prod"]);
         }
     }
@@ -85,7 +85,7 @@ fn requesting_a_root_with_two_kustomization_files_is_refused() {
     ]);
     assert_eq!(tree.discover().findings[0].hint_text().as_deref(), Some("git rm pxc/Kustomization"));
     let error = tree.root_at("pxc").unwrap_err();
-    assert_eq!(kind_of(&error), Kind::Refused);
+    assert_eq!(kind_of(&error), FailureKind::Refused);
     assert_eq!(hint_of(&error).unwrap().to_string(), "git rm pxc/Kustomization");
 }
 
@@ -137,7 +137,7 @@ fn a_named_folder_without_a_kustomization_has_its_manifests() {
         TestRepo::new(&files).root_at("prod/mysql").unwrap().manifests,
         [path("prod/mysql/cr.yaml"), path("prod/mysql/secret.yaml")]
     );
-    assert_eq!(kind_of(&TestRepo::new(&files).root_at("docs").unwrap_err()), Kind::Refused);
+    assert_eq!(kind_of(&TestRepo::new(&files).root_at("docs").unwrap_err()), FailureKind::Refused);
 
     let owner = flux("pxc", "prod/mysql", "");
     files.push(("flux.yaml", &owner));

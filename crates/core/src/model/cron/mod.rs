@@ -31,8 +31,7 @@ const WEEKDAYS: &str = "sun mon tue wed thu fri sat";
 
 /// The reason why the operator cannot run an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: CronHazard
-pub enum Hazard {
+pub enum CronHazard {
     /// `@every` makes the operator panic (docs/operator.md 12.32).
     Every,
     /// The expression's checksum has fewer digits than the operator takes for backup names (docs/operator.md 12.32).
@@ -139,8 +138,7 @@ fn find_time_zone(name: &str) -> Option<TimeZone> {
 }
 
 /// Returns whether two expressions can be due in the same minute. If one is invalid or their zones differ, they can.
-// RENAME: can_coincide
-pub fn can_meet(first: &str, second: &str) -> bool {
+pub fn can_coincide(first: &str, second: &str) -> bool {
     match (Cron::parse(first), Cron::parse(second)) {
         (Some(first), Some(second)) if first.zone == second.zone => {
             let mut days = date(2000, 1, 1).series(1.day()).take(CALENDAR_CYCLE_DAYS);
@@ -153,19 +151,18 @@ pub fn can_meet(first: &str, second: &str) -> bool {
 }
 
 /// Returns why the operator cannot run an expression. An expression with an unresolved Flux variable is not checked.
-// RENAME: find_hazard
-pub fn hazard(expression: &str) -> Option<Hazard> {
+pub fn find_hazard(expression: &str) -> Option<CronHazard> {
     if expression.contains("${") {
         return None;
     }
     if expression.contains("@every") {
-        return Some(Hazard::Every);
+        return Some(CronHazard::Every);
     }
     if Cron::parse(expression).is_none() {
-        return Some(Hazard::Unreadable);
+        return Some(CronHazard::Unreadable);
     }
     // naming/backup.go:81 takes the first five characters of the checksum in base 32.
-    (crc32fast::hash(expression.as_bytes()) < 1 << 20).then_some(Hazard::ShortChecksum)
+    (crc32fast::hash(expression.as_bytes()) < 1 << 20).then_some(CronHazard::ShortChecksum)
 }
 
 /// Splits an expression into its optional time zone and its fields. Returns `None` if no space follows the zone.

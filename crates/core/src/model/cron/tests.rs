@@ -12,29 +12,29 @@ fn first_runs(expression: &str, after: &str, count: usize) -> Vec<String> {
 
 #[test]
 fn finds_the_minute_two_schedules_share() {
-    assert!(can_meet("0 0 * * *", "0 0 * * 6"));
-    assert!(can_meet("0 3 * * *", "@daily") == can_meet("@daily", "0 3 * * *"));
-    assert!(!can_meet("0 3 * * *", "@daily"));
-    assert!(can_meet("* * * * *", "*/2 * * * *"));
-    assert!(!can_meet("0 * * * *", "30 * * * *"));
-    assert!(can_meet("0 0 29 2 *", "0 0 * * 1"));
-    assert!(!can_meet("0 0 31 2 *", "* * * * *"));
+    assert!(can_coincide("0 0 * * *", "0 0 * * 6"));
+    assert!(can_coincide("0 3 * * *", "@daily") == can_coincide("@daily", "0 3 * * *"));
+    assert!(!can_coincide("0 3 * * *", "@daily"));
+    assert!(can_coincide("* * * * *", "*/2 * * * *"));
+    assert!(!can_coincide("0 * * * *", "30 * * * *"));
+    assert!(can_coincide("0 0 29 2 *", "0 0 * * 1"));
+    assert!(!can_coincide("0 0 31 2 *", "* * * * *"));
 }
 
 #[test]
 fn invalid_expressions_and_different_zones_count_as_coinciding() {
-    assert!(can_meet("CRON_TZ=Europe/Berlin 0 3 * * *", "0 5 * * *"));
-    assert!(!can_meet("CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 5 * * *"));
-    assert!(can_meet("whenever", "0 5 * * *"));
+    assert!(can_coincide("CRON_TZ=Europe/Berlin 0 3 * * *", "0 5 * * *"));
+    assert!(!can_coincide("CRON_TZ=Europe/Berlin 0 3 * * *", "CRON_TZ=Europe/Berlin 0 5 * * *"));
+    assert!(can_coincide("whenever", "0 5 * * *"));
 }
 
 #[test]
 fn detects_expressions_that_break_the_operator() {
-    assert_eq!(hazard("@every 1h"), Some(Hazard::Every));
-    assert_eq!(hazard("54 9 * * 5"), Some(Hazard::ShortChecksum));
-    assert_eq!(hazard("0 0 0 * * *"), Some(Hazard::Unreadable));
-    assert_eq!(hazard("0 0 * * 6"), None);
-    assert_eq!(hazard("@daily"), None);
+    assert_eq!(find_hazard("@every 1h"), Some(CronHazard::Every));
+    assert_eq!(find_hazard("54 9 * * 5"), Some(CronHazard::ShortChecksum));
+    assert_eq!(find_hazard("0 0 0 * * *"), Some(CronHazard::Unreadable));
+    assert_eq!(find_hazard("0 0 * * 6"), None);
+    assert_eq!(find_hazard("@daily"), None);
 }
 
 #[test]
@@ -191,6 +191,6 @@ proptest! {
             Cron::parse(text).unwrap().runs_after(from).take_while(|run| *run < until).collect()
         };
         let shared = runs(&a).intersection(&runs(&b)).count();
-        prop_assert!(shared == 0 || can_meet(&a, &b), "{} and {}", a, b);
+        prop_assert!(shared == 0 || can_coincide(&a, &b), "{} and {}", a, b);
     }
 }

@@ -9,8 +9,8 @@ use serde_json::Value;
 
 use super::{Incident, Stage};
 use crate::failure::{Failure, refused};
-use crate::model::location::amazon;
-use crate::model::name::{IncidentId, object_name};
+use crate::model::location::canonical_aws_endpoint;
+use crate::model::name::{IncidentId, parse_object_name};
 use crate::model::path::RepoPath;
 use crate::model::yaml;
 
@@ -32,7 +32,7 @@ impl Incident {
         }
         let mut incident: Self = yaml::parse(text)?;
         // leeward 0.1 recorded AWS endpoints without normalizing them.
-        if let Some(endpoint) = amazon(&incident.from.endpoint, None) {
+        if let Some(endpoint) = canonical_aws_endpoint(&incident.from.endpoint, None) {
             incident.from.endpoint = endpoint;
         }
         IncidentId::parse(&incident.id)?;
@@ -41,8 +41,7 @@ impl Incident {
     }
 
     /// Parses a Git blob, or returns `None` if it is not a valid incident file.
-    // RENAME: from_bytes
-    pub fn of_bytes(bytes: &[u8]) -> Option<Self> {
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         Self::parse(std::str::from_utf8(bytes).ok()?).ok()
     }
 
@@ -65,7 +64,7 @@ impl Incident {
             return Err(refused(message));
         }
         if let Some(name) = &self.confirmed_backup {
-            object_name("`confirmed_backup`", name)?;
+            parse_object_name("`confirmed_backup`", name)?;
         }
         Ok(())
     }
@@ -117,7 +116,7 @@ confirmed_backup: "manual-1"
             ("manual-1", "Manual 1", "`confirmed_backup` `Manual 1` is not a name Kubernetes accepts"),
         ];
         for (valid, invalid, message) in refusals {
-            assert_eq!(Incident::parse(&VALID_FILE.replace(valid, invalid)).unwrap_err().fact, message);
+            assert_eq!(Incident::parse(&VALID_FILE.replace(valid, invalid)).unwrap_err().message, message);
         }
     }
 }

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::workload::{BACKUP_NAME_LABEL, JOB_NAME_LABEL, LEGACY_BACKUP_NAME_LABEL};
 use super::{Meta, find_condition, parse_time, string_or_empty};
-use crate::model::location::endpoint_in;
-use crate::model::version::{Quirk, Rules, Version};
+use crate::model::location::canonical_endpoint_in_region;
+use crate::model::version::{Quirk, Version, VersionRules};
 
 /// From crVersion 1.16 on, this label has the value `<5-digit checksum>-<schedule>` (docs/operator.md 2).
 const SCHEDULE_LABEL: &str = "percona.com/backup-ancestor";
@@ -34,8 +34,7 @@ pub struct BackupObject {
     /// Whether its schedule is named only by the label of crVersion 1.15 and older.
     pub has_legacy_labels: bool,
     /// Set if this is one of leeward's test backups.
-    // RENAME: tested_change
-    pub made_for: Option<TestedChange>,
+    pub tested_change: Option<TestedChange>,
     pub state: BackupState,
     /// `status.error`. The operator leaves it empty when a Job fails (docs/operator.md 2).
     pub error: String,
@@ -44,8 +43,7 @@ pub struct BackupObject {
     /// `status.destination`: `s3://bucket/prefix/name`, `pvc/name`, `azure://…`; empty until it is known.
     pub destination: String,
     /// `status.latestRestorableTime`.
-    // RENAME: latest_restorable_time
-    pub restorable: Option<Timestamp>,
+    pub latest_restorable_time: Option<Timestamp>,
     /// The condition `PITRReady`: whether the binlogs after this backup have no gap.
     pub pitr_ready: Option<bool>,
     /// `status.s3`, or null. Restores and deletions use these settings.
@@ -80,8 +78,7 @@ pub enum BackupState {
 }
 
 impl BackupState {
-    // RENAME: is_finished
-    pub fn is_over(self) -> bool {
+    pub fn is_finished(self) -> bool {
         matches!(self, Self::Failed | Self::Succeeded)
     }
 }
@@ -103,7 +100,7 @@ impl fmt::Display for BackupState {
 impl BackupObject {
     /// Returns the position of the finalizer that makes the operator delete the data with the object. Without `rules`,
     /// the finalizer of any operator version counts.
-    pub fn data_finalizer(&self, rules: Option<&Rules>) -> Option<usize> {
+    pub fn data_finalizer(&self, rules: Option<&VersionRules>) -> Option<usize> {
         let honours_legacy = rules.is_none_or(|rules| rules.has(Quirk::HonoursLegacyFinalizer));
         let deletes_data =
             |name: &String| name == "percona.com/delete-backup" || (honours_legacy && name == "delete-s3-backup");
@@ -113,26 +110,25 @@ impl BackupObject {
     /// Returns the canonical endpoint from `status.s3`.
     pub fn endpoint(&self) -> Option<String> {
         let url = self.s3["endpointUrl"].as_str().filter(|url| !url.is_empty())?;
-        Some(endpoint_in(url, self.s3["region"].as_str().filter(|region| !region.is_empty())))
+        Some(canonical_endpoint_in_region(url, self.s3["region"].as_str().filter(|region| !region.is_empty())))
     }
 
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
+    pub fn from_value(object: &Value) -> Self {
         let spec = &object["spec"];
         let status = &object["status"];
         let labels = &object["metadata"]["labels"];
         Self {
-            meta: Meta::read(object),
+            meta: Meta::from_object(object),
             cluster: string_or_empty(&spec["pxcCluster"]),
             storage: string_or_empty(&spec["storageName"]),
             schedule: schedule_name(labels),
             has_legacy_labels: labels[SCHEDULE_LABEL].is_null() && !labels[LEGACY_SCHEDULE_LABEL].is_null(),
-            made_for: tested_change(labels),
+            tested_change: tested_change(labels),
             state: parse_state(status["state"].as_str().unwrap_or_default()),
             error: string_or_empty(&status["error"]),
             completed: parse_time(&status["completed"]),
             destination: string_or_empty(&status["destination"]),
-            restorable: parse_time(&status["latestRestorableTime"]),
+            latest_restorable_time: parse_time(&status["latestRestorableTime"]),
             pitr_ready: is_pitr_ready(status),
             s3: status["s3"].clone(),
             verifies_tls: status["verifyTLS"].as_bool(),
@@ -141,32 +137,29 @@ impl BackupObject {
 
     /// Parses the Backups of a namespace. Up to 1.19, the operator can write one cluster's restorable time into another
     /// cluster's Backup (docs/operator.md 9), so these times are dropped if the namespace has several clusters.
-    // RENAME: from_namespace_list
-    pub fn read_all(objects: &[Value], cr_version: &str) -> Vec<Self> {
-        let mut backups: Vec<Self> = objects.iter().map(Self::read).collect();
+    pub fn from_namespace_list(objects: &[Value], cr_version: &str) -> Vec<Self> {
+        let mut backups: Vec<Self> = objects.iter().map(Self::from_value).collect();
         let has_several_clusters = backups.iter().any(|backup| backup.cluster != backups[0].cluster);
         if has_several_clusters && Version::parse(cr_version).is_ok_and(|version| version.minor <= 19) {
             for backup in &mut backups {
-                backup.restorable = None;
+                backup.latest_restorable_time = None;
             }
         }
         backups
     }
 
     /// Returns the name of the Backup's Job, truncated as the operator does.
-    // RENAME: job_name
-    pub fn job(&self) -> String {
+    pub fn job_name(&self) -> String {
         let name: String = format!("xb-{}", self.meta.name).chars().take(63).collect();
         name.trim_end_matches(|last: char| !last.is_ascii_alphanumeric()).to_owned()
     }
 
     /// Returns the label selector for the Backup's pods (docs/operator.md 2).
-    // RENAME: pod_selector
-    pub fn selector(&self, rules: &Rules) -> String {
+    pub fn pod_selector(&self, rules: &VersionRules) -> String {
         match (rules.cr.minor, rules.operator.minor) {
             (16.., _) => format!("{BACKUP_NAME_LABEL}={}", self.meta.name),
             (_, 13..) => format!("{LEGACY_BACKUP_NAME_LABEL}={}", self.meta.name),
-            _ => format!("{JOB_NAME_LABEL}={}", self.job()),
+            _ => format!("{JOB_NAME_LABEL}={}", self.job_name()),
         }
     }
 }
@@ -211,7 +204,7 @@ mod tests {
 
     #[test]
     fn parses_a_scheduled_backup() {
-        let backup = BackupObject::read(&json!({
+        let backup = BackupObject::from_value(&json!({
             "metadata": {"namespace": "pxc", "name": "cron-x", "uid": "u", "creationTimestamp": "2026-11-22T03:00:00Z",
                 "labels": {"percona.com/backup-ancestor": "1a2b3-daily", "percona.com/backup-type": "cron"},
                 "finalizers": ["percona.com/delete-backup"]},
@@ -230,19 +223,20 @@ mod tests {
 
     #[test]
     fn missing_fields_stay_empty() {
-        let backup = BackupObject::read(&json!({"metadata": {"name": "mine"}, "spec": {}, "status": {"state": "Odd"}}));
+        let backup =
+            BackupObject::from_value(&json!({"metadata": {"name": "mine"}, "spec": {}, "status": {"state": "Odd"}}));
         assert_eq!((backup.schedule.as_deref(), backup.state, backup.pitr_ready), (None, BackupState::Other, None));
         assert_eq!((backup.completed, backup.s3, backup.error), (None, Value::Null, String::new()));
-        assert_eq!(BackupObject::read(&json!({})).state, BackupState::New);
+        assert_eq!(BackupObject::from_value(&json!({})).state, BackupState::New);
     }
 
     #[test]
     fn drops_restorable_times_that_may_belong_to_another_cluster() {
         let backup_of_cluster = |cluster: &str| json!({"spec": {"pxcCluster": cluster}, "status": {"latestRestorableTime": "2026-11-22T03:00:00Z"}});
         let has_restorable_times = |clusters: [&str; 2], version: &str| {
-            BackupObject::read_all(&clusters.map(backup_of_cluster), version)
+            BackupObject::from_namespace_list(&clusters.map(backup_of_cluster), version)
                 .iter()
-                .all(|backup| backup.restorable.is_some())
+                .all(|backup| backup.latest_restorable_time.is_some())
         };
         assert!(has_restorable_times(["a", "a"], "1.19.0") && has_restorable_times(["a", "b"], "1.20.0"));
         assert!(!has_restorable_times(["a", "b"], "1.19.0"));
@@ -250,12 +244,12 @@ mod tests {
 
     #[test]
     fn job_name_and_pod_selector_match_the_operator_version() {
-        let backup_named = |name: &str| BackupObject::read(&json!({"metadata": {"name": name}}));
+        let backup_named = |name: &str| BackupObject::from_value(&json!({"metadata": {"name": name}}));
         let long_name = format!("{}.b", "a".repeat(59));
-        assert_eq!(backup_named(&long_name).job(), format!("xb-{}", "a".repeat(59)));
+        assert_eq!(backup_named(&long_name).job_name(), format!("xb-{}", "a".repeat(59)));
         let selector = |operator: &str, cr: &str| {
             let version = |text| Version::parse(text).ok();
-            backup_named("b1").selector(&Rules::new(version(operator), version(cr)).unwrap())
+            backup_named("b1").pod_selector(&VersionRules::new(version(operator), version(cr)).unwrap())
         };
         assert_eq!(selector("1.20.0", "1.16.0"), "percona.com/backup-name=b1");
         assert_eq!(selector("1.20.0", "1.15.0"), "backup-name=b1");

@@ -14,10 +14,9 @@ pub struct ClaimState {
 }
 
 impl ClaimState {
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
+    pub fn from_value(object: &Value) -> Self {
         Self {
-            meta: Meta::read(object),
+            meta: Meta::from_object(object),
             phase: string_or_empty(&object["status"]["phase"]),
             storage_class: string_or_empty(&object["spec"]["storageClassName"]),
         }

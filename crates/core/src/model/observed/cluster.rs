@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use super::{Meta, string_list, string_or_empty};
 use crate::failure::Failure;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct ClusterState {
@@ -25,12 +25,11 @@ pub struct ClusterState {
 }
 
 impl ClusterState {
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
+    pub fn from_value(object: &Value) -> Self {
         let spec = &object["spec"];
         let status = &object["status"];
         Self {
-            meta: Meta::read(object),
+            meta: Meta::from_object(object),
             state: string_or_empty(&status["state"]),
             messages: string_list(&status["message"]),
             observed_generation: status["observedGeneration"].as_i64().unwrap_or_default(),
@@ -43,8 +42,8 @@ impl ClusterState {
     }
 
     /// Parses `spec.backup`.
-    pub fn backup(&self) -> Result<Backup, Failure> {
-        Backup::read(&self.value["spec"]["backup"])
+    pub fn backup(&self) -> Result<BackupSpec, Failure> {
+        BackupSpec::from_value(&self.value["spec"]["backup"])
     }
 
     /// Returns whether the operator has reconciled the current generation without an error (docs/operator.md 12.26).

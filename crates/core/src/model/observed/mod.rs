@@ -10,7 +10,7 @@ mod workload;
 pub use backup::{BackupObject, BackupState, CHANGE_LABEL, INCIDENT_LABEL};
 pub use claim::ClaimState;
 pub use cluster::ClusterState;
-pub use workload::{ContainerState, EventLine, JobState, LeaseState, PodState};
+pub use workload::{ContainerState, JobState, LeaseState, ObservedEvent, PodState};
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -32,8 +32,7 @@ pub struct Meta {
 }
 
 impl Meta {
-    // RENAME: from_object
-    pub fn read(object: &Value) -> Self {
+    pub fn from_object(object: &Value) -> Self {
         let meta = &object["metadata"];
         Self {
             namespace: string_or_empty(&meta["namespace"]),

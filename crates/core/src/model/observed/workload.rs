@@ -36,8 +36,7 @@ pub struct PodState {
     /// `status.phase`.
     pub phase: String,
     /// The scheduler's message if the pod cannot be scheduled, or empty.
-    // RENAME: scheduling_error
-    pub unscheduled: String,
+    pub scheduling_error: String,
     /// The init containers, followed by the others.
     pub containers: Vec<ContainerState>,
 }
@@ -54,16 +53,13 @@ pub struct ContainerState {
     /// The reason, such as `CrashLoopBackOff`, and the message of a waiting container.
     pub waiting: Option<(String, String)>,
     /// The exit code and reason of the latest termination, even if the container has been restarted since.
-    // RENAME: terminated
-    pub ended: Option<(i64, String)>,
-    // RENAME: terminated_at
-    pub ended_at: Option<Timestamp>,
+    pub terminated: Option<(i64, String)>,
+    pub terminated_at: Option<Timestamp>,
 }
 
 /// A Kubernetes event.
 #[derive(Debug, Clone, PartialEq, Eq)]
-// RENAME: ObservedEvent
-pub struct EventLine {
+pub struct ObservedEvent {
     /// The kind of the involved object.
     pub kind: String,
     /// The name of the involved object.
@@ -71,8 +67,7 @@ pub struct EventLine {
     pub reason: String,
     pub message: String,
     pub count: u32,
-    // RENAME: last_seen
-    pub last: Option<Timestamp>,
+    pub last_seen: Option<Timestamp>,
 }
 
 /// The Lease that stops backups from running in parallel (docs/operator.md 12.7).
@@ -86,23 +81,20 @@ pub struct LeaseState {
 impl JobState {
     /// Returns a command that stops a Job by shortening its deadline. Deleting the Job or its Backup is unsafe
     /// (docs/operator.md 12.9).
-    // RENAME: stop_command
-    pub fn ended(job: &str, namespace: &str) -> Option<SuggestedCommand> {
+    pub fn stop_command(job: &str, namespace: &str) -> Option<SuggestedCommand> {
         let patch = kubectl_command("patch", "job", job, Some(namespace))?;
         Some(patch.flag("--type", "merge").flag("-p", r#"{"spec":{"activeDeadlineSeconds":1}}"#))
     }
 
-    // RENAME: is_finished
-    pub fn is_over(&self) -> bool {
+    pub fn is_finished(&self) -> bool {
         self.is_complete || self.failure.is_some()
     }
 
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
+    pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
         let failed = find_condition(status, "Failed");
         Self {
-            meta: Meta::read(object),
+            meta: Meta::from_object(object),
             backup: owning_backup(object),
             failed: count_or_zero(&status["failed"]),
             backoff_limit: object["spec"]["backoffLimit"].as_u64().and_then(|limit| u32::try_from(limit).ok()),
@@ -113,29 +105,27 @@ impl JobState {
 }
 
 impl PodState {
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
+    pub fn from_value(object: &Value) -> Self {
         let status = &object["status"];
         let scheduled = find_condition(status, "PodScheduled");
         let statuses = ["initContainerStatuses", "containerStatuses"].map(|field| status[field].as_array());
         Self {
-            meta: Meta::read(object),
+            meta: Meta::from_object(object),
             backup: owning_backup(object),
             phase: string_or_empty(&status["phase"]),
-            unscheduled: if scheduled["status"] == "False" {
+            scheduling_error: if scheduled["status"] == "False" {
                 string_or_empty(&scheduled["message"])
             } else {
                 String::new()
             },
-            containers: statuses.into_iter().flatten().flatten().map(ContainerState::read).collect(),
+            containers: statuses.into_iter().flatten().flatten().map(ContainerState::from_status).collect(),
         }
     }
 }
 
 impl ContainerState {
     /// Reads an entry of `containerStatuses`.
-    // RENAME: from_status
-    fn read(status: &Value) -> Self {
+    fn from_status(status: &Value) -> Self {
         let waiting = &status["state"]["waiting"];
         let terminated = [&status["state"]["terminated"], &status["lastState"]["terminated"]];
         let terminated = terminated.into_iter().find(|terminated| terminated.is_object());
@@ -148,18 +138,17 @@ impl ContainerState {
             waiting: waiting
                 .is_object()
                 .then(|| (string_or_empty(&waiting["reason"]), string_or_empty(&waiting["message"]))),
-            ended: terminated.map(|terminated| {
+            terminated: terminated.map(|terminated| {
                 (terminated["exitCode"].as_i64().unwrap_or_default(), string_or_empty(&terminated["reason"]))
             }),
-            ended_at: terminated.and_then(|terminated| parse_time(&terminated["finishedAt"])),
+            terminated_at: terminated.and_then(|terminated| parse_time(&terminated["finishedAt"])),
         }
     }
 }
 
-impl EventLine {
+impl ObservedEvent {
     /// Reads an event of `v1` or `events.k8s.io/v1`.
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
+    pub fn from_value(object: &Value) -> Self {
         let involved_object =
             if object["regarding"].is_object() { &object["regarding"] } else { &object["involvedObject"] };
         let series = &object["series"];
@@ -178,15 +167,14 @@ impl EventLine {
             reason: string_or_empty(&object["reason"]),
             message: string_or_empty(message),
             count: counts.into_iter().max().unwrap_or_default().max(1),
-            last: times.into_iter().find_map(parse_time),
+            last_seen: times.into_iter().find_map(parse_time),
         }
     }
 }
 
 impl LeaseState {
-    // RENAME: from_value
-    pub fn read(object: &Value) -> Self {
-        Self { meta: Meta::read(object), holder: string_or_empty(&object["spec"]["holderIdentity"]) }
+    pub fn from_value(object: &Value) -> Self {
+        Self { meta: Meta::from_object(object), holder: string_or_empty(&object["spec"]["holderIdentity"]) }
     }
 
     pub fn is_held_by(&self, backup: &BackupObject) -> bool {
@@ -194,8 +182,7 @@ impl LeaseState {
     }
 
     /// Returns a command that deletes the lease. Deleting its Backup instead could delete the backup's data.
-    // RENAME: release_command
-    pub fn freed(&self, namespace: &str) -> Option<SuggestedCommand> {
+    pub fn release_command(&self, namespace: &str) -> Option<SuggestedCommand> {
         kubectl_command("delete", "lease", &self.meta.name, Some(namespace))
     }
 }
@@ -216,7 +203,7 @@ mod tests {
 
     #[test]
     fn parses_why_a_pod_is_not_running() {
-        let pod = PodState::read(&json!({
+        let pod = PodState::from_value(&json!({
             "metadata": {"name": "xb-1", "labels": {"percona.com/backup-name": "b1"}},
             "status": {"phase": "Pending",
                 "conditions": [{"type": "PodScheduled", "status": "False", "message": "0/3 nodes are available"}],
@@ -224,27 +211,28 @@ mod tests {
                     "state": {"waiting": {"reason": "CrashLoopBackOff", "message": "back-off"}},
                     "lastState": {"terminated": {"exitCode": 1, "reason": "Error", "finishedAt": "2026-11-22T03:00:00Z"}}}]}
         }));
-        assert_eq!((pod.backup.as_str(), pod.unscheduled.as_str()), ("b1", "0/3 nodes are available"));
+        assert_eq!((pod.backup.as_str(), pod.scheduling_error.as_str()), ("b1", "0/3 nodes are available"));
         let container = &pod.containers[0];
         assert_eq!(container.waiting, Some(("CrashLoopBackOff".to_owned(), "back-off".to_owned())));
-        assert_eq!((container.restarts, container.ended.clone()), (2, Some((1, "Error".to_owned()))));
-        assert_eq!(container.ended_at, "2026-11-22T03:00:00Z".parse().ok());
+        assert_eq!((container.restarts, container.terminated.clone()), (2, Some((1, "Error".to_owned()))));
+        assert_eq!(container.terminated_at, "2026-11-22T03:00:00Z".parse().ok());
     }
 
     #[test]
     fn a_job_fails_only_by_its_condition() {
-        let running = JobState::read(&json!({"spec": {"backoffLimit": 10}, "status": {"failed": 3, "active": 1}}));
+        let running =
+            JobState::from_value(&json!({"spec": {"backoffLimit": 10}, "status": {"failed": 3, "active": 1}}));
         assert_eq!((running.failed, running.failure, running.backoff_limit), (3, None, Some(10)));
         let conditions = json!([{"type": "Failed", "status": "True", "reason": "BackoffLimitExceeded"}]);
-        let failed = JobState::read(&json!({"status": {"conditions": conditions}}));
+        let failed = JobState::from_value(&json!({"status": {"conditions": conditions}}));
         assert_eq!(failed.failure.as_deref(), Some("BackoffLimitExceeded"));
     }
 
     #[test]
     fn both_event_apis_give_the_same_result() {
-        let old = EventLine::read(&json!({"involvedObject": {"kind": "Pod", "name": "p"}, "type": "Warning",
+        let old = ObservedEvent::from_value(&json!({"involvedObject": {"kind": "Pod", "name": "p"}, "type": "Warning",
             "reason": "Failed", "message": "m", "count": 4, "lastTimestamp": "2026-11-22T03:00:00Z"}));
-        let new = EventLine::read(&json!({"regarding": {"kind": "Pod", "name": "p"}, "type": "Warning",
+        let new = ObservedEvent::from_value(&json!({"regarding": {"kind": "Pod", "name": "p"}, "type": "Warning",
             "reason": "Failed", "note": "m", "series": {"count": 4, "lastObservedTime": "2026-11-22T03:00:00Z"}}));
         assert_eq!(old, new);
     }

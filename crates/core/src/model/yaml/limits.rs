@@ -123,7 +123,7 @@ mod tests {
     fn limits_alias_expansion() {
         assert_eq!(check(&aliased_list(100, 100)), Ok(true));
         assert_eq!(
-            check(&aliased_list(2_000, 2_000)).unwrap_err().fact,
+            check(&aliased_list(2_000, 2_000)).unwrap_err().message,
             "line 2: aliases make it grow by more than 1 MiB"
         );
     }
@@ -135,8 +135,8 @@ mod tests {
             let items = vec![format!("*a{}", i - 1); 9].join(", ");
             bomb.extend([format!("a{i}: &a{i} [{items}]\n")]);
         }
-        assert!(check(&bomb).unwrap_err().fact.contains("aliases make it grow"));
-        assert!(check("a: &a [*a]\n").unwrap_err().fact.contains("refers to itself"));
+        assert!(check(&bomb).unwrap_err().message.contains("aliases make it grow"));
+        assert!(check("a: &a [*a]\n").unwrap_err().message.contains("refers to itself"));
     }
 
     #[test]

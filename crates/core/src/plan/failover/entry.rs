@@ -8,10 +8,10 @@ use serde_json::{Map, Value, json};
 use crate::model::backup::Storage;
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
-use crate::model::location::endpoint_in;
-use crate::model::name::{is_dns_label, nearest};
+use crate::model::location::canonical_endpoint_in_region;
+use crate::model::name::{closest_name, is_dns_label};
 use crate::model::target::{FilesystemTarget, S3Target, Target};
-use crate::plan::request::Subject;
+use crate::plan::request::PlanSubject;
 use crate::plan::schedule_name::shorten_name;
 use crate::suggestion::{Arguments, Hint, placeholder};
 
@@ -45,11 +45,13 @@ pub(super) enum ClusterTarget<'a> {
 }
 
 impl<'a> ClusterTarget<'a> {
-    pub(super) fn new(subject: &'a Subject, target: &'a Target) -> Result<Self, Finding> {
+    pub(super) fn new(subject: &'a PlanSubject, target: &'a Target) -> Result<Self, Finding> {
         match target {
-            Target::S3(target) => Ok(Self::S3(target, cluster_path(target, &subject.bare.id, subject.has_namesake))),
+            Target::S3(target) => {
+                Ok(Self::S3(target, cluster_path(target, &subject.without_overlay.id, subject.has_name_clash)))
+            }
             Target::Filesystem(target) => Ok(Self::Filesystem(target)),
-            Target::Listed(name) => match subject.bare.backup.storages.get(name) {
+            Target::Listed(name) => match subject.without_overlay.backup.storages.get(name) {
                 Some(storage) => Ok(Self::Listed(storage)),
                 None => Err(missing_target_finding(subject, name)),
             },
@@ -59,7 +61,7 @@ impl<'a> ClusterTarget<'a> {
     /// Returns the canonical endpoint, or `None` for a new buffer.
     pub(super) fn endpoint(&self) -> Option<String> {
         match self {
-            Self::S3(target, _) => Some(endpoint_in(target.endpoint.url(), target.region.as_deref())),
+            Self::S3(target, _) => Some(canonical_endpoint_in_region(target.endpoint.url(), target.region.as_deref())),
             Self::Filesystem(_) => None,
             Self::Listed(storage) => Some(storage.endpoint()),
         }
@@ -124,18 +126,18 @@ fn entry_name(target: &str, subfolder: &str) -> String {
 }
 
 /// Refuses a target that the base revision does not define. The hint points to a local definition or a similar name.
-fn missing_target_finding(subject: &Subject, name: &str) -> Finding {
-    if let Some(config) = &subject.own_config {
+fn missing_target_finding(subject: &PlanSubject, name: &str) -> Finding {
+    if let Some(config) = &subject.local_config_path {
         let message =
             format!("target `{name}` is in your leeward.yaml, but not in the base: it is not committed or not pushed");
         return Finding::refuse("target-missing", message).hint(Hint::flag("--config", config));
     }
     let message = format!("there is no target `{name}` in leeward.yaml, and no storage of that name in the cluster");
-    let storages = &subject.bare.backup.storages;
+    let storages = &subject.without_overlay.backup.storages;
     let failed = storages.get(&subject.storage).map(Storage::endpoint);
     let other_storages =
         storages.iter().filter(|(_, storage)| Some(storage.endpoint()) != failed).map(|(name, _)| name);
-    let hint = match nearest(name, subject.targets.iter().chain(other_storages).map(String::as_str)) {
+    let hint = match closest_name(name, subject.target_names.iter().chain(other_storages).map(String::as_str)) {
         Some(similar) => Arguments::new().flag("--to", similar),
         None => Arguments::new()
             .flag("--endpoint", placeholder("URL"))
@@ -194,7 +196,7 @@ fn check_storage_name(storage: Storage) -> Result<Storage, Finding> {
 }
 
 fn s3_value(target: &S3Target, path: &str, failed: &Storage) -> Value {
-    let mut value = target.entry(path);
+    let mut value = target.storage_entry(path);
     copy_pod_fields(failed, &mut value);
     value
 }

@@ -10,8 +10,7 @@ use crate::model::incident::Incident;
 use crate::model::target_entry::{CaEntry, TargetEntry, TargetType};
 
 /// Returns the target that a JSON patch moves backups to, or `None` if the patch adds no storage in leeward's layout.
-// RENAME: target_from_patch
-pub fn kept_target(
+pub fn target_from_patch(
     patch: &Value,
     incident: &Incident,
     cluster: &ClusterId,

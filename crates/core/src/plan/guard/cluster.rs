@@ -8,7 +8,7 @@ use crate::model::version::Quirk;
 use crate::suggestion::quoted;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
-    let cluster = &context.subject.bare;
+    let cluster = &context.subject.without_overlay;
     let failed = context.desired.affected.storages.join("`, `");
     let mut findings = Vec::new();
     if cluster.is_paused {
@@ -18,7 +18,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
         );
     }
     let rules = context.subject.rules;
-    if !cluster.backup.allows_parallel() && rules.knows("allowParallel") && context.request.action.is_outage() {
+    if !cluster.backup.allows_parallel() && rules.crd_has_field("allowParallel") && context.request.action.is_outage() {
         // Some operator versions also wait for failed Jobs until they are deleted.
         let counts_failed = rules.has(Quirk::CountsFailedJobs);
         let blocking_state = if counts_failed { "unfinished or failed" } else { "unfinished" };
@@ -60,7 +60,7 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
         let storage = cluster.backup.storages.get(&subject.storage)?;
         storage.credentials_secret().map(str::to_owned)
     };
-    let original = secret_name(&subject.bare).unwrap_or_default();
+    let original = secret_name(&subject.without_overlay).unwrap_or_default();
     let Some(new) = context.request.new_secret.as_deref().filter(|name| *name != original) else {
         let message = format!(
             "put the new keys into Secret `{original}` before you merge this, and keep the old keys valid until then"
@@ -69,7 +69,8 @@ fn check_rotated_secrets(context: &GuardContext) -> Vec<Finding> {
     };
 
     // Existing Backups can refer to the original Secret, or to one that this incident set earlier.
-    let mut old_secrets: Vec<String> = [&subject.current, &subject.bare].into_iter().filter_map(secret_name).collect();
+    let mut old_secrets: Vec<String> =
+        [&subject.current, &subject.without_overlay].into_iter().filter_map(secret_name).collect();
     old_secrets.dedup();
 
     let mut findings = Vec::new();

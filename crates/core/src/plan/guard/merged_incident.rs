@@ -4,7 +4,7 @@ use super::GuardContext;
 use crate::model::backup::Storage;
 use crate::model::finding::Finding;
 use crate::model::incident::{Incident, Stage};
-use crate::plan::hints::again;
+use crate::plan::hints::protect_command;
 use crate::suggestion::SuggestedCommand;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
@@ -18,7 +18,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 
 /// Warns if a failed storage was removed or given another endpoint, because its backups are still on the old one.
 fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
-    let cluster = &context.subject.bare;
+    let cluster = &context.subject.without_overlay;
     let mut findings = Vec::new();
     for name in &merged.from.storages {
         let message = match cluster.backup.storages.get(name).map(Storage::endpoint) {
@@ -39,12 +39,12 @@ fn check_failed_storages(context: &GuardContext, merged: &Incident) -> Vec<Findi
 fn check_moved_schedules(context: &GuardContext, merged: &Incident) -> Vec<Finding> {
     let current = &context.subject.current.backup;
     let changed = merged.schedules.iter().filter(|moved| {
-        let storage = current.schedule(&moved.now).map(|schedule| &schedule.storage);
+        let storage = current.schedule(&moved.new_name).map(|schedule| &schedule.storage);
         storage.is_none_or(|storage| merged.has_moved() && !merged.to.storages.contains(storage))
     });
     let finding = |name: &str| {
         let message = format!("schedule `{name}` of stage protect is no longer in Git, or writes to another storage");
-        Finding::refuse("schedule-changed", message).hint(again(merged))
+        Finding::refuse("schedule-changed", message).hint(protect_command(merged))
     };
-    changed.map(|moved| finding(&moved.now)).collect()
+    changed.map(|moved| finding(&moved.new_name)).collect()
 }

@@ -1,10 +1,10 @@
 //! Refuses a plan that leaves backups on a storage without a location. The check of the built overlay would fail on it.
 
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::finding::{Finding, Level};
 
 /// Adds a refusal for each used storage without a bucket, container or volume claim, unless the plan is already refused.
-pub(in crate::plan) fn require_locations(backup: &Backup, findings: &mut Vec<Finding>) {
+pub(in crate::plan) fn require_locations(backup: &BackupSpec, findings: &mut Vec<Finding>) {
     if findings.iter().any(|finding| finding.level == Level::Refuse) {
         return;
     }

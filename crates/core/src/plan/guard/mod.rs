@@ -19,7 +19,7 @@ mod volume;
 
 use super::ClusterPlan;
 use super::desired::DesiredState;
-use super::request::{Request, Subject};
+use super::request::{PlanSubject, StageRequest};
 use crate::model::backup::Storage;
 use crate::model::cluster::Cluster;
 use crate::model::finding::Finding;
@@ -27,8 +27,8 @@ use crate::model::target::Target;
 
 /// The input and the result of planning one cluster.
 pub(super) struct GuardContext<'a> {
-    pub request: &'a Request,
-    pub subject: &'a Subject,
+    pub request: &'a StageRequest,
+    pub subject: &'a PlanSubject,
     pub desired: &'a DesiredState,
 }
 
@@ -42,7 +42,7 @@ impl GuardContext<'_> {
 
     /// Returns whether the plan adds this storage.
     fn is_new(&self, storage: &str) -> bool {
-        !self.subject.bare.backup.storages.contains_key(storage)
+        !self.subject.without_overlay.backup.storages.contains_key(storage)
     }
 }
 

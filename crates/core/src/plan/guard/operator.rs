@@ -8,7 +8,7 @@ use super::volume::target_quota;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
-use crate::model::version::{Quirk, Source, Version};
+use crate::model::version::{Quirk, Version, VersionSource};
 use crate::suggestion::{Hint, placeholder};
 
 struct KnownBug {
@@ -67,7 +67,7 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     for bug in KNOWN_BUGS {
         if let Some(level) = (bug.severity)(context) {
             let message = fill_template(context, bug.message);
-            findings.push(Finding::of("operator-fault", level, message).optional_hint(bug.hint));
+            findings.push(Finding::new("operator-fault", level, message).optional_hint(bug.hint));
         }
     }
     findings
@@ -83,7 +83,7 @@ fn fill_template(context: &GuardContext, template: &str) -> String {
         .replace("{cr}", &rules.cr.to_string())
         .replace("{older}", &rules.operator.min(rules.cr).to_string())
         .replace("{storage}", &subject.storage)
-        .replace("{cluster}", &subject.bare.id.name)
+        .replace("{cluster}", &subject.without_overlay.id.name)
         .replace("{binlogs}", &context.desired.incident.to.binlogs)
         .replace("{overlong}", overlong)
 }
@@ -91,12 +91,13 @@ fn fill_template(context: &GuardContext, template: &str) -> String {
 /// Up to 1.13, a restore deletes data before it finds out that the storage is down.
 fn restore_loses_nodes(context: &GuardContext) -> Option<Level> {
     let is_down = context.request.action != Action::Move && context.request.stage == Stage::Protect;
-    (context.subject.rules.has(Quirk::RestoresBlindly) && is_down).then_some(Level::Warn)
+    (context.subject.rules.has(Quirk::DeletesDataBeforeRestore) && is_down).then_some(Level::Warn)
 }
 
 /// Up to 1.13, the operator tracks schedules by cluster name and ignores the namespace.
 fn confuses_cluster_names(context: &GuardContext) -> Option<Level> {
-    (context.subject.rules.has(Quirk::MixesNamesakes) && context.subject.has_namesake).then_some(Level::Warn)
+    (context.subject.rules.has(Quirk::ConfusesSameNamedClusters) && context.subject.has_name_clash)
+        .then_some(Level::Warn)
 }
 
 /// From 1.16 on, retention looks for labels that the Backups of an older `crVersion` do not have.
@@ -115,7 +116,7 @@ fn fills_buffer(context: &GuardContext) -> Option<Level> {
 /// From 1.18 on, the binlog collector starts with a script that init images before 1.15 do not have.
 fn lacks_init_script(context: &GuardContext) -> Option<Level> {
     let rules = context.subject.rules;
-    let cluster = &context.subject.bare;
+    let cluster = &context.subject.without_overlay;
     let image = cluster.init_image.as_deref().and_then(operator_release);
     let is_broken = rules.operator.minor >= 18 && image.unwrap_or(rules.cr).minor <= 14;
     let level = if context.request.stage == Stage::Resume { Level::Refuse } else { Level::Warn };
@@ -141,7 +142,7 @@ fn ignores_verify_tls(context: &GuardContext) -> Option<Level> {
 /// Only 1.16.0 puts the storage name into a backup's name twice, once without truncating it.
 fn names_too_long(context: &GuardContext) -> Option<Level> {
     find_overlong_storage(context)?;
-    let is_known = context.subject.rules.operator_from == Source::Given;
+    let is_known = context.subject.rules.operator_from == VersionSource::Given;
     Some(if is_known { Level::Refuse } else { Level::Warn })
 }
 
@@ -156,7 +157,7 @@ fn find_overlong_storage<'a>(context: &'a GuardContext) -> Option<&'a Storage> {
         return None;
     }
 
-    let cluster_length = backup_name_prefix(&context.subject.bare.id.name).len();
+    let cluster_length = backup_name_prefix(&context.subject.without_overlay.id.name).len();
     context.target_storages().find(|storage| {
         let has_schedule = context.desired.backup.schedules_on(&storage.name).next().is_some();
         let length = FIXED_LENGTH + cluster_length + backup_name_prefix(&storage.name).len() + storage.name.len();
@@ -178,15 +179,15 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
         return Some(Finding::warn("version-newer", message));
     }
     match (rules.operator_from, rules.cr_from) {
-        (Source::Assumed, _) => {
+        (VersionSource::Assumed, _) => {
             let message = format!("the operator's version is not known: the rules of {} were used", rules.operator);
             Some(
                 Finding::warn("version-assumed", message)
                     .hint(Hint::flag("--operator-version", placeholder("VERSION"))),
             )
         }
-        (Source::OtherAxis, _) => {
-            let field = if context.subject.bare.cr_version.is_some() { "crVersion" } else { "apiVersion" };
+        (VersionSource::Inferred, _) => {
+            let field = if context.subject.without_overlay.cr_version.is_some() { "crVersion" } else { "apiVersion" };
             let message = format!("assuming operator {}, because of `{field}`", rules.operator);
             let (level, risk) = match rules.cr.minor {
                 ..=14 => {
@@ -195,10 +196,10 @@ fn check_assumed_versions(context: &GuardContext) -> Option<Finding> {
                 15 => (Level::Warn, ": a newer one may delete no old backups"),
                 _ => (Level::Note, ""),
             };
-            let finding = Finding::of("version-assumed", level, message + risk);
+            let finding = Finding::new("version-assumed", level, message + risk);
             Some(finding.hint(Hint::flag("--operator-version", rules.operator)))
         }
-        (_, Source::OtherAxis) => {
+        (_, VersionSource::Inferred) => {
             let message = format!("`crVersion` is not set: assuming {}, the operator's version", rules.cr);
             Some(Finding::note("version-assumed", message))
         }

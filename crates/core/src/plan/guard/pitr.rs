@@ -6,12 +6,12 @@
 use serde_json::Value;
 
 use super::GuardContext;
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
 use crate::model::version::Quirk;
 use crate::plan::hints::test_backup_command;
-use crate::plan::request::Proof;
+use crate::plan::request::BackupProof;
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 
 /// The default of `pitr.timeoutSeconds` (docs/operator.md 1), which is long enough to upload all binlogs.
@@ -34,9 +34,9 @@ pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
 
 /// Warns if the original binlog storage has an `s3.prefix`, which the collector ignores.
 fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
-    let backup = &context.subject.bare.backup;
-    let storage = backup.storages.get(backup.pitr_on()?)?;
-    let prefix = storage.text("prefix")?;
+    let backup = &context.subject.without_overlay.backup;
+    let storage = backup.storages.get(backup.active_pitr_storage()?)?;
+    let prefix = storage.string_field("prefix")?;
     let message = format!(
         "point-in-time recovery ignores `prefix: {prefix}` of `{}`, so its binlogs are at the top of the bucket",
         storage.name
@@ -47,7 +47,7 @@ fn check_ignored_prefix(context: &GuardContext) -> Option<Finding> {
 /// Refuses binlogs on volumes: the cluster's reconcile fails and no backup runs (docs/operator.md 0).
 fn check_binlogs_on_volumes(context: &GuardContext) -> Option<Finding> {
     let backup = &context.desired.backup;
-    let storage = backup.pitr_on().and_then(|name| backup.storages.get(name))?;
+    let storage = backup.active_pitr_storage().and_then(|name| backup.storages.get(name))?;
     (storage.kind() == "filesystem").then(|| {
         let message = format!("point-in-time recovery would use `{}`, a filesystem: then no backup runs", storage.name);
         Finding::refuse("pitr-filesystem", message).hint("pitr.enabled: false")
@@ -61,18 +61,18 @@ fn check_schedule_on_volumes(context: &GuardContext) -> Option<Finding> {
         return None;
     }
     let schedule = schedule_on_volumes(&context.desired.backup)?;
-    let is_preexisting = schedule_on_volumes(&context.subject.bare.backup).is_some();
+    let is_preexisting = schedule_on_volumes(&context.subject.without_overlay.backup).is_some();
     let message = format!(
         "schedule `{schedule}` writes to a filesystem while point-in-time recovery is on: a gap in the binlogs would make every reconcile fail"
     );
     let (level, hint) =
         if is_preexisting { (Level::Warn, "storageName: STORAGE") } else { (Level::Refuse, "choose a target on S3") };
-    Some(Finding::of("filesystem-beside-pitr", level, message).hint(hint))
+    Some(Finding::new("filesystem-beside-pitr", level, message).hint(hint))
 }
 
 /// Returns the name of a schedule that writes to volumes, if PITR is on.
-fn schedule_on_volumes(backup: &Backup) -> Option<&str> {
-    backup.pitr_on()?;
+fn schedule_on_volumes(backup: &BackupSpec) -> Option<&str> {
+    backup.active_pitr_storage()?;
     let is_volume = |name: &str| backup.storages.get(name).is_some_and(|storage| storage.kind() == "filesystem");
     backup.schedules.iter().find(|schedule| is_volume(&schedule.storage)).map(|schedule| schedule.name.as_str())
 }
@@ -96,12 +96,12 @@ fn gap_finding(context: &GuardContext) -> Finding {
         Action::Buffer => "until the backups are on S3 again",
         _ => "until stage resume",
     };
-    let cluster = &context.subject.bare;
+    let cluster = &context.subject.without_overlay;
     let message = format!("no point-in-time recovery from the outage {until}");
     if cluster.binlog_expiry.seconds.is_none() {
         return Finding::note("pitr-gap", message);
     }
-    let Some(days) = cluster.binlog_expiry.short_days() else {
+    let Some(days) = cluster.binlog_expiry.days_if_below_default() else {
         let message =
             format!("{message}: binlogs that the nodes purge before then are lost (`binlog_expire_logs_seconds`)");
         return Finding::note("pitr-gap", message);
@@ -130,7 +130,7 @@ fn check_unmoved_binlogs(context: &GuardContext) -> Option<Finding> {
     if !incident.has_moved() || incident.schedules.is_empty() {
         return None;
     }
-    let storage = backup.storages.get(backup.pitr_on()?)?;
+    let storage = backup.storages.get(backup.active_pitr_storage()?)?;
 
     // An earlier incident already moved the binlogs to this target.
     let mut earlier = context.subject.history.iter().map(|earlier| &earlier.to);
@@ -164,18 +164,18 @@ fn check_binlog_only_target(context: &GuardContext) -> Option<Finding> {
 /// Reports a new binlog location that the user has not declared empty.
 fn check_location_is_empty(context: &GuardContext, level: Level) -> Option<Finding> {
     let is_new_location = matches!(context.request.action, Action::Failover | Action::Move);
-    if !is_new_location || context.subject.has_empty_binlog_place {
+    if !is_new_location || context.subject.is_binlog_location_empty {
         return None;
     }
 
     let name = &context.desired.incident.to.binlogs;
-    let location = context.desired.backup.storages.get(name)?.place()?;
+    let location = context.desired.backup.storages.get(name)?.location()?;
     let message = format!(
         "`{location}` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty"
     );
-    let cluster = &context.subject.bare.id;
+    let cluster = &context.subject.without_overlay.id;
     let hint = format!("leeward.yaml: {{version: 1, clusters: {{\"{cluster}\": {{binlogsEmpty: true}}}}}}");
-    Some(Finding::of("binlogs-not-declared-empty", level, message).hint(hint))
+    Some(Finding::new("binlogs-not-declared-empty", level, message).hint(hint))
 }
 
 /// Checks that it is safe to turn PITR on again.
@@ -199,23 +199,23 @@ fn check_backup_proof(context: &GuardContext) -> Finding {
     let incident = &context.desired.incident;
     let test_backup = test_backup_command(&incident.id, &incident.cluster);
     match (&context.subject.proof, &incident.confirmed_backup) {
-        (Proof::Refuted { fact: message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
-        (Proof::Verdict { backup, storage, at }, _) => Finding::note(
+        (BackupProof::Refuted { message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
+        (BackupProof::Verdict { backup, storage, at }, _) => Finding::note(
             "backup-verified",
             format!("Backup `{backup}` succeeded on `{storage}`, according to the verdict of {at}"),
         ),
-        (Proof::Seen { backup, storage }, _) => Finding::note(
+        (BackupProof::Seen { backup, storage }, _) => Finding::note(
             "backup-verified",
             format!("Backup `{backup}` succeeded on `{storage}`, according to the cluster"),
         ),
-        (Proof::Word, Some(name)) => {
+        (BackupProof::Unchecked, Some(name)) => {
             let storages = to.join("` or `");
             let message = format!(
                 "assuming that Backup `{name}` succeeded on `{storages}`: no access to the cluster to check it"
             );
             Finding::note("backup-not-checked", message)
         }
-        (Proof::Word, None) => {
+        (BackupProof::Unchecked, None) => {
             let message = format!("no successful full backup is known on `{}`", to.join("`, `"));
             Finding::refuse("unconfirmed", message).hint(test_backup)
         }
@@ -239,7 +239,7 @@ fn check_matches_proven_storage(context: &GuardContext) -> Option<Finding> {
     // A rotation changes only the Secret: the collector has already worked with its own bucket and TLS settings.
     let is_rotation = context.desired.incident.action == Action::Rotate;
     let proven = backup.storages.get(to.storages.first()?)?;
-    let binlogs = backup.storages.get(backup.pitr_on()?)?;
+    let binlogs = backup.storages.get(backup.active_pitr_storage()?)?;
     let ca = |storage: &Storage| storage.value.pointer("/s3/caBundle").cloned();
     let comparisons = [
         ("endpoint", "s3.endpointUrl", proven.endpoint() == binlogs.endpoint()),
@@ -266,8 +266,8 @@ fn check_rotated_bucket(context: &GuardContext) -> Option<Finding> {
     let is_same_bucket =
         |name: &String| backup.storages.get(name).is_some_and(|storage| storage.bucket() == binlogs.bucket());
     let is_proven = match &context.subject.proof {
-        Proof::Verdict { storage, .. } | Proof::Seen { storage, .. } => is_same_bucket(storage),
-        Proof::Word | Proof::Refuted { .. } => incident.to.storages.iter().all(is_same_bucket),
+        BackupProof::Verdict { storage, .. } | BackupProof::Seen { storage, .. } => is_same_bucket(storage),
+        BackupProof::Unchecked | BackupProof::Refuted { .. } => incident.to.storages.iter().all(is_same_bucket),
     };
     if is_proven {
         return None;
@@ -292,15 +292,15 @@ fn check_credentials(context: &GuardContext, level: Level) -> Option<Finding> {
     let storage = context.desired.backup.storages.get(name).filter(|storage| storage.credentials_secret().is_none())?;
     let message =
         format!("storage `{}` has no Secret, and the binlog collector cannot get its keys from a role", storage.name);
-    Some(Finding::of("pitr-without-secret", level, message).hint("choose a target with `credentialsSecret`"))
+    Some(Finding::new("pitr-without-secret", level, message).hint("choose a target with `credentialsSecret`"))
 }
 
 /// Warns about a timeout that the first upload of all binlogs may not fit in (docs/operator.md 12.11).
 fn check_timeout(context: &GuardContext) -> Option<Finding> {
-    context.desired.backup.pitr_on()?;
+    context.desired.backup.active_pitr_storage()?;
 
     let number = |field: &str| context.desired.backup.pitr.value.get(field).and_then(Value::as_f64);
-    if context.subject.rules.has(Quirk::HurriesCollector) {
+    if context.subject.rules.has(Quirk::UploadIntervalIsTimeout) {
         let seconds = number("timeBetweenUploads").unwrap_or(DEFAULT_UPLOAD_INTERVAL);
         let message = format!(
             "`pitr.timeBetweenUploads` is {seconds}: if the collector needs longer to read all binlogs of the node, it starts over"
@@ -309,7 +309,7 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
         return (seconds < RECOMMENDED_UPLOAD_INTERVAL).then(|| Finding::warn("pitr-timeout", message).hint(hint));
     }
     // The oldest collectors do not read `timeoutSeconds`.
-    if context.subject.rules.has(Quirk::CollectsBlindly) {
+    if context.subject.rules.has(Quirk::CollectorSkipsStorageCheck) {
         return None;
     }
 
@@ -324,6 +324,6 @@ fn check_timeout(context: &GuardContext) -> Option<Finding> {
 /// Reports collector resources that make the operator panic (docs/operator.md 1).
 fn check_resources(context: &GuardContext, level: Level) -> Option<Finding> {
     let message = "`pitr.resources` sets no memory, which crashes the operator";
-    let finding = || Finding::of("pitr-resources", level, message).hint("resources.requests.memory");
+    let finding = || Finding::new("pitr-resources", level, message).hint("resources.requests.memory");
     context.desired.backup.pitr.lacks_memory().then(finding)
 }

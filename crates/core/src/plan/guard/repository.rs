@@ -5,9 +5,9 @@ use serde_json::Value;
 use super::GuardContext;
 use crate::discovery::{Owner, Transform, TransformEffect};
 use crate::model::finding::Finding;
-use crate::model::substitution::variable_in;
+use crate::model::substitution::find_variable;
 use crate::model::target::Target;
-use crate::plan::changes::Change;
+use crate::plan::changes::BackupChange;
 
 pub(super) fn check(context: &GuardContext) -> Vec<Finding> {
     let mut findings = check_secrets(context);
@@ -51,17 +51,17 @@ fn missing_secret_finding(context: &GuardContext, name: &str) -> Finding {
 }
 
 fn display_namespace<'a>(context: &'a GuardContext) -> &'a str {
-    context.subject.bare.id.namespace.as_deref().unwrap_or("NAMESPACE")
+    context.subject.without_overlay.id.namespace.as_deref().unwrap_or("NAMESPACE")
 }
 
-fn referenced_secrets(change: &Change) -> Vec<String> {
+fn referenced_secrets(change: &BackupChange) -> Vec<String> {
     let text = |value: &Value| value.as_str().map(str::to_owned);
     match change {
-        Change::AddStorage { value, .. } => {
+        BackupChange::AddStorage { value, .. } => {
             let pointers = ["/s3/credentialsSecret", "/s3/caBundle/name", "/azure/credentialsSecret"];
             pointers.iter().filter_map(|pointer| value.pointer(pointer).and_then(text)).collect()
         }
-        Change::SetStorageField { field, now, .. }
+        BackupChange::SetStorageField { field, now, .. }
             if field.last().is_some_and(|field| field == "credentialsSecret") =>
         {
             text(now).into_iter().collect()
@@ -105,17 +105,19 @@ fn check_suspended(context: &GuardContext) -> Option<Finding> {
 /// Refuses a new value with a `${`, if Flux would substitute it (docs/gitops.md 2.1).
 fn check_variables(context: &GuardContext) -> Option<Finding> {
     let owner = context.subject.owners.iter().find(|owner| owner.substitutes.is_some())?;
-    let text = context.desired.changes.iter().flat_map(written_values).find_map(|value| variable_in(&value))?;
+    let text = context.desired.changes.iter().flat_map(written_values).find_map(|value| find_variable(&value))?;
     let message = format!("a new value contains `{text}`, which {} `{}` replaces", owner.controller, owner.object);
     Some(Finding::refuse("substitution", message).hint("kustomize.toolkit.fluxcd.io/substitute: disabled"))
 }
 
 /// Returns the values that a change writes, without those that its patch only tests.
-fn written_values(change: &Change) -> Vec<Value> {
+fn written_values(change: &BackupChange) -> Vec<Value> {
     match change {
-        Change::RemoveStorage { .. } => Vec::new(),
-        Change::AddStorage { name, value, .. } => vec![Value::from(name.as_str()), value.clone()],
-        Change::SetStorageField { now, .. } | Change::SetPitr { now, .. } => vec![now.clone()],
-        Change::MoveSchedule { now, .. } => vec![Value::from(now.name.as_str()), Value::from(now.storage.as_str())],
+        BackupChange::RemoveStorage { .. } => Vec::new(),
+        BackupChange::AddStorage { name, value, .. } => vec![Value::from(name.as_str()), value.clone()],
+        BackupChange::SetStorageField { now, .. } | BackupChange::SetPitr { now, .. } => vec![now.clone()],
+        BackupChange::MoveSchedule { now, .. } => {
+            vec![Value::from(now.name.as_str()), Value::from(now.storage.as_str())]
+        }
     }
 }

@@ -3,11 +3,11 @@
 use serde_json::Value;
 
 use super::GuardContext;
-use crate::model::backup::{Backup, Schedule};
-use crate::model::cron::{Hazard, hazard};
+use crate::model::backup::{BackupSpec, Schedule};
+use crate::model::cron::{CronHazard, find_hazard};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Stage};
-use crate::model::version::{Quirk, Rules};
+use crate::model::version::{Quirk, VersionRules};
 
 /// The operator truncates cluster and storage names to this length in a backup's name (docs/operator.md 2).
 const NAME_PREFIX_LENGTH: usize = 16;
@@ -32,7 +32,7 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
     let is_moving = incident.has_moved() && !incident.schedules.is_empty();
     context
         .subject
-        .bare
+        .without_overlay
         .backup
         .schedules
         .iter()
@@ -42,7 +42,7 @@ fn moved_schedules<'a>(context: &'a GuardContext) -> impl Iterator<Item = &'a Sc
 /// Reports schedules whose backups get the same name, because the operator silently drops one of them
 /// (docs/operator.md 12.5). Only new collisions are refused.
 fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
-    let before = colliding_pairs(&context.subject.bare.backup);
+    let before = colliding_pairs(&context.subject.without_overlay.backup);
     let after = colliding_pairs(&context.desired.backup);
     let level = if after.len() > before.len() { Level::Refuse } else { Level::Warn };
     let finding = |(first, second): &(&Schedule, &Schedule)| {
@@ -52,12 +52,12 @@ fn check_backup_names(context: &GuardContext) -> Vec<Finding> {
             second.name,
             backup_name_prefix(&first.storage)
         );
-        Finding::of("backup-name-shared", level, message).hint("give the target another name")
+        Finding::new("backup-name-shared", level, message).hint("give the target another name")
     };
     after.iter().map(finding).collect()
 }
 
-fn colliding_pairs(backup: &Backup) -> Vec<(&Schedule, &Schedule)> {
+fn colliding_pairs(backup: &BackupSpec) -> Vec<(&Schedule, &Schedule)> {
     let schedules = &backup.schedules;
     let pairs = schedules
         .iter()
@@ -77,14 +77,14 @@ pub(super) fn backup_name_prefix(name: &str) -> String {
 }
 
 /// Warns about a cron expression that the operator cannot run. leeward never changes these expressions.
-fn check_cron(schedule: &Schedule, rules: Rules) -> Option<Finding> {
-    let reason = match hazard(&schedule.cron)? {
-        Hazard::Every if !rules.has(Quirk::PanicsOnEvery) => return None,
-        Hazard::Every => {
+fn check_cron(schedule: &Schedule, rules: VersionRules) -> Option<Finding> {
+    let reason = match find_hazard(&schedule.cron)? {
+        CronHazard::Every if !rules.has(Quirk::PanicsOnEvery) => return None,
+        CronHazard::Every => {
             "`@every` crashes the operator's reconcile: later schedules do not run and nothing is pruned, although the cluster shows ready"
         }
-        Hazard::ShortChecksum => "its checksum is too short, which crashes the operator at the next run",
-        Hazard::Unreadable => "the operator cannot parse it as five fields",
+        CronHazard::ShortChecksum => "its checksum is too short, which crashes the operator at the next run",
+        CronHazard::Unreadable => "the operator cannot parse it as five fields",
     };
     let message = format!("cron `{}` of schedule `{}`: {reason}", schedule.cron, schedule.name);
     Some(Finding::warn("cron-hazard", message).hint("change a minute of the cron in the base"))
@@ -94,7 +94,7 @@ fn check_cron(schedule: &Schedule, rules: Rules) -> Option<Finding> {
 fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
     let names: Vec<&str> = moved_schedules(context).map(|schedule| schedule.name.as_str()).collect();
     let storages = context.desired.affected.storages.join("`, `");
-    let caveat = if context.subject.rules.has(Quirk::LeavesData) {
+    let caveat = if context.subject.rules.has(Quirk::OrphansDataOnDelete) {
         ", but not while the storage is down: their data would stay"
     } else {
         ""
@@ -108,7 +108,7 @@ fn warn_pruning_stops(context: &GuardContext) -> Option<Finding> {
 
 /// Warns that a planned move prunes backups on the old storage, since the schedules keep their names.
 fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
-    let prunes = |schedule: &&Schedule| schedule.keeps().1;
+    let prunes = |schedule: &&Schedule| schedule.retention().1;
     let names: Vec<&str> = moved_schedules(context).filter(prunes).map(|schedule| schedule.name.as_str()).collect();
     let mut storages: Vec<&str> =
         moved_schedules(context).filter(prunes).map(|schedule| schedule.storage.as_str()).collect();
@@ -124,7 +124,7 @@ fn warn_pruning_continues(context: &GuardContext) -> Option<Finding> {
 
 /// Notes that a bucket's lifecycle rules delete backups by age, even while no new ones arrive.
 fn note_lifecycle_rules(context: &GuardContext) -> Option<Finding> {
-    let storages = &context.subject.bare.backup.storages;
+    let storages = &context.subject.without_overlay.backup.storages;
     let is_bucket = |schedule: &&Schedule| storages[&schedule.storage].kind() != "filesystem";
     let mut names: Vec<&str> =
         moved_schedules(context).filter(is_bucket).map(|schedule| schedule.storage.as_str()).collect();
@@ -145,7 +145,7 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
     let name = &schedule.name;
     let notes = [
         (
-            keep.is_some() && retention.is_none() && rules.knows("retention"),
+            keep.is_some() && retention.is_none() && rules.crd_has_field("retention"),
             format!("`keep` of schedule `{name}` becomes `retention`, which also deletes old backups from the storage"),
         ),
         (
@@ -153,7 +153,7 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
             format!("schedule `{name}` has both `keep` and `retention`: the operator uses `retention`"),
         ),
         (
-            retention.is_some() && !rules.knows("retention"),
+            retention.is_some() && !rules.crd_has_field("retention"),
             format!("`retention` of schedule `{name}` has no effect: operator {} only knows `keep`", rules.operator),
         ),
         (
@@ -163,7 +163,7 @@ fn explain_retention(context: &GuardContext, schedule: &Schedule) -> Vec<Finding
             ),
         ),
         (
-            deletes == Some(false) && rules.knows("retention") && !rules.honours("deleteFromStorage"),
+            deletes == Some(false) && rules.crd_has_field("retention") && !rules.honours("deleteFromStorage"),
             format!(
                 "`deleteFromStorage: false` of schedule `{name}` has no effect with crVersion {}: pruning deletes the data",
                 rules.cr

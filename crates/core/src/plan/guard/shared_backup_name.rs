@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use super::PlanFinding;
 use super::schedule::{backup_name_prefix, backup_names_collide};
-use crate::model::backup::{Backup, Schedule};
+use crate::model::backup::{BackupSpec, Schedule};
 use crate::model::cluster::Cluster;
 use crate::model::finding::{Finding, Level};
 use crate::plan::ClusterPlan;
@@ -17,7 +17,7 @@ struct ComparedCluster<'a> {
     plan_index: Option<usize>,
     cluster: &'a Cluster,
     /// The backup spec after the merge.
-    desired: &'a Backup,
+    desired: &'a BackupSpec,
 }
 
 /// Reports the collisions that involve at least one planned cluster.
@@ -55,7 +55,7 @@ pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFindin
     findings
 }
 
-fn colliding_schedules<'a>(first: &'a Backup, second: &'a Backup) -> Vec<(&'a Schedule, &'a Schedule)> {
+fn colliding_schedules<'a>(first: &'a BackupSpec, second: &'a BackupSpec) -> Vec<(&'a Schedule, &'a Schedule)> {
     let pairs = first.schedules.iter().flat_map(|left| second.schedules.iter().map(move |right| (left, right)));
     pairs.filter(|(left, right)| backup_names_collide(left, right)).collect()
 }
@@ -79,5 +79,5 @@ fn collision_finding(
         backup_name_prefix(&first_schedule.storage),
     );
     let level = if is_new && is_same_root { Level::Refuse } else { Level::Warn };
-    Finding::of("backup-name-shared", level, message).hint("give the target another name")
+    Finding::new("backup-name-shared", level, message).hint("give the target another name")
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use super::PlanFinding;
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::cluster::Cluster;
 use crate::model::cron;
 use crate::model::finding::{Finding, Level};
@@ -63,7 +63,8 @@ struct ClashFinding {
 
 /// Reports the conflicts that involve at least one planned cluster.
 pub(super) fn check(plans: &[ClusterPlan], others: &[Cluster]) -> Vec<PlanFinding> {
-    let before = writers_by_location(plans, others, |plan| (&plan.cluster.backup, plan.cluster.backup.pitr_on()));
+    let before =
+        writers_by_location(plans, others, |plan| (&plan.cluster.backup, plan.cluster.backup.active_pitr_storage()));
     let after = writers_by_location(plans, others, |plan| (&plan.desired, planned_binlogs(plan)));
 
     let mut findings = Vec::new();
@@ -150,7 +151,9 @@ fn find_clashes<'a>(left: &'a [LocationWriter<'a>], right: &'a [LocationWriter<'
 fn clash_kind(first: &LocationWriter, second: &LocationWriter) -> Option<ClashKind> {
     let is_same_cluster = first.id.cluster == second.id.cluster;
     match (first.cron, second.cron) {
-        (Some(first), Some(second)) if !is_same_cluster || cron::can_meet(first, second) => Some(ClashKind::Overwrite),
+        (Some(first), Some(second)) if !is_same_cluster || cron::can_coincide(first, second) => {
+            Some(ClashKind::Overwrite)
+        }
         (None, None) if !is_same_cluster => Some(ClashKind::Overwrite),
         (Some(_), None) | (None, Some(_)) if is_same_cluster => Some(ClashKind::Mix),
         _ => None,
@@ -169,32 +172,32 @@ fn describe_clash(clash: &Clash, location: &str, level: Level) -> Finding {
         first.description, second.description
     );
     let hint = "add a target to leeward.yaml: there, each cluster gets its own prefix";
-    Finding::of("place-shared", level, message).hint(hint)
+    Finding::new("place-shared", level, message).hint(hint)
 }
 
 /// Collects the writers of all clusters. `select` returns the backup spec and the binlog storage to use for a plan.
 fn writers_by_location<'a>(
     plans: &'a [ClusterPlan],
     others: &'a [Cluster],
-    select: impl Fn(&'a ClusterPlan) -> (&'a Backup, Option<&'a str>),
+    select: impl Fn(&'a ClusterPlan) -> (&'a BackupSpec, Option<&'a str>),
 ) -> BTreeMap<String, WritersByCluster<'a>> {
     let clusters: Vec<&Cluster> = plans.iter().map(|plan| &plan.cluster).chain(others).collect();
     let mut name_counts: BTreeMap<String, usize> = BTreeMap::new();
     for cluster in &clusters {
-        *name_counts.entry(cluster.id.short()).or_default() += 1;
+        *name_counts.entry(cluster.id.namespaced_name()).or_default() += 1;
     }
 
     let mut locations: BTreeMap<String, WritersByCluster> = BTreeMap::new();
     for (index, cluster) in clusters.into_iter().enumerate() {
         let (backup, binlog_storage) = match plans.get(index) {
             Some(plan) => select(plan),
-            None => (&cluster.backup, cluster.backup.pitr_on()),
+            None => (&cluster.backup, cluster.backup.active_pitr_storage()),
         };
-        let short_name = cluster.id.short();
+        let short_name = cluster.id.namespaced_name();
         let name = if name_counts[&short_name] > 1 { cluster.id.to_string() } else { short_name };
 
         let mut add_writer = |position, storage: &str, description, cron| {
-            if let Some(location) = backup.storages.get(storage).and_then(Storage::place) {
+            if let Some(location) = backup.storages.get(storage).and_then(Storage::location) {
                 let writer = LocationWriter { id: WriterId { cluster: index, position }, description, cron };
                 locations.entry(location).or_default().entry(index).or_default().push(writer);
             }
@@ -213,5 +216,5 @@ fn writers_by_location<'a>(
 /// Returns the storage that binlogs will go to, even if point-in-time recovery is still paused at this stage.
 fn planned_binlogs(plan: &ClusterPlan) -> Option<&str> {
     let planned = plan.incident.as_ref().map(|incident| incident.to.binlogs.as_str()).filter(|name| !name.is_empty());
-    planned.or_else(|| plan.desired.pitr_on())
+    planned.or_else(|| plan.desired.active_pitr_storage())
 }

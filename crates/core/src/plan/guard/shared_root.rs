@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::{Action, Incident, Stage};
 use crate::plan::ClusterPlan;
@@ -13,12 +13,11 @@ use crate::suggestion::quoted;
 
 /// One of several running clusters that a single manifest creates.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: ClusterInstance
-pub struct Instance {
+pub struct ClusterInstance {
     /// The owner and its site, for messages.
     pub description: String,
     /// The backup settings in the base, with the variables of this site.
-    pub backup: Backup,
+    pub backup: BackupSpec,
     /// Whether it stands for any number of instances that an `ApplicationSet` generates.
     pub is_template: bool,
 }
@@ -28,7 +27,7 @@ pub fn check_instances(
     plan: &ClusterPlan,
     stage: Stage,
     merged: Option<&Incident>,
-    instances: &[Instance],
+    instances: &[ClusterInstance],
 ) -> Option<Finding> {
     let incident = plan.incident.as_ref()?;
     let is_failback = stage == Stage::Failback || merged.is_some_and(|merged| merged.stage == Stage::Failback);
@@ -42,10 +41,10 @@ pub fn check_instances(
         let is_added = !plan.cluster.backup.storages.contains_key(&storage.name);
         is_shared(storage, is_added, instances)
     })?;
-    let location = storage.place()?;
+    let location = storage.location()?;
 
     // Repairing or cleaning up a merged overlay shares nothing new. A broken overlay is missing from the instances.
-    let current = instances.first()?.backup.storages.get(&storage.name).and_then(Storage::place);
+    let current = instances.first()?.backup.storages.get(&storage.name).and_then(Storage::location);
     let is_merged =
         merged.is_some_and(|merged| merged.to == incident.to) && current.is_none_or(|current| current == location);
     let level = match stage {
@@ -73,19 +72,19 @@ pub fn check_instances(
              at it, merge, and run this again; a buffer on volumes works without that"
         )
     };
-    Some(Finding::of("sites-share-location", level, message).hint(hint))
+    Some(Finding::new("sites-share-location", level, message).hint(hint))
 }
 
 /// Lists the owners and sites of instances.
-pub fn describe_instances(instances: &[Instance]) -> String {
+pub fn describe_instances(instances: &[ClusterInstance]) -> String {
     instances.iter().map(|instance| instance.description.as_str()).collect::<Vec<_>>().join(" and ")
 }
 
 /// Returns whether two instances resolve a storage to one location. A storage that leeward writes has no variables.
-fn is_shared(storage: &Storage, is_added: bool, instances: &[Instance]) -> bool {
+fn is_shared(storage: &Storage, is_added: bool, instances: &[ClusterInstance]) -> bool {
     let mut locations = BTreeSet::new();
     instances.iter().any(|instance| {
         let resolved = if is_added { storage } else { instance.backup.storages.get(&storage.name).unwrap_or(storage) };
-        resolved.place().is_some_and(|location| instance.is_template || !locations.insert(location))
+        resolved.location().is_some_and(|location| instance.is_template || !locations.insert(location))
     })
 }

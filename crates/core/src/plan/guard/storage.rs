@@ -8,11 +8,11 @@ use super::GuardContext;
 use crate::model::backup::Storage;
 use crate::model::finding::{Finding, Level};
 use crate::model::incident::Action;
-use crate::model::location::{Endpoint, region_in, shown_url};
+use crate::model::location::{Endpoint, mask_user_info, region_from_url};
 use crate::model::name::is_dns_label;
 use crate::model::target::{DEFAULT_REGION, Target};
 use crate::model::version::Quirk;
-use crate::plan::request::Returned;
+use crate::plan::request::StorageRecovery;
 use crate::redact::secret_values;
 use crate::suggestion::{Hint, placeholder};
 
@@ -45,7 +45,7 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     let name = &storage.name;
     let (url, bucket) = storage.url_and_bucket();
     let mut findings = Vec::new();
-    let mut add = |id, message: String, hint: String| findings.push(Finding::of(id, level, message).hint(hint));
+    let mut add = |id, message: String, hint: String| findings.push(Finding::new(id, level, message).hint(hint));
     if storage.kind() == "s3" && bucket.is_none_or(|bucket| bucket.starts_with('/')) {
         let message =
             format!("storage `{name}` has no bucket: the operator writes the backup into the pod and reports success");
@@ -53,14 +53,14 @@ fn check_storage(context: &GuardContext, storage: &Storage) -> Vec<Finding> {
     }
     let is_resolved = |url: &&str| !url.contains("${");
     if let Some(Err(error)) = url.filter(is_resolved).map(Endpoint::parse) {
-        let url = shown_url(url.unwrap_or_default());
+        let url = mask_user_info(url.unwrap_or_default());
         add(
             "endpoint-unusable",
             format!("endpoint `{url}` of storage `{name}` {error}"),
             format!("storages.{name}.s3.endpointUrl"),
         );
     }
-    if storage.text("prefix").is_some_and(|prefix| prefix.starts_with('/')) {
+    if storage.string_field("prefix").is_some_and(|prefix| prefix.starts_with('/')) {
         let message = format!(
             "the prefix of storage `{name}` starts with a slash: the backup is not written where the operator records it"
         );
@@ -93,12 +93,12 @@ fn check_ignored_fields(context: &GuardContext, storage: &Storage) -> Vec<Findin
     }
     let finding = |field: &str| {
         let (component, version) =
-            if rules.knows(field) { ("crVersion", rules.cr) } else { ("operator", rules.operator) };
+            if rules.crd_has_field(field) { ("crVersion", rules.cr) } else { ("operator", rules.operator) };
         let message =
             format!("`{field}` of storage `{}` has no effect: {component} {version} ignores it", storage.name);
         match field {
-            "caBundle" if rules.knows("verifyTLS") => {
-                let component = if rules.knows(field) { "crVersion" } else { "the operator" };
+            "caBundle" if rules.crd_has_field("verifyTLS") => {
+                let component = if rules.crd_has_field(field) { "crVersion" } else { "the operator" };
                 Finding::refuse("ca-dropped", message).hint(format!("verifyTLS: false until {component} is 1.19"))
             }
             "caBundle" => Finding::refuse("ca-dropped", message).hint("choose a target with a public certificate"),
@@ -117,7 +117,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
     }
     if let Some(Target::S3(target)) = &context.subject.target
         && target.region.is_none()
-        && region_in(target.endpoint.url()).is_none()
+        && region_from_url(target.endpoint.url()).is_none()
     {
         let message = format!(
             "target `{}` has no region, so `{DEFAULT_REGION}` is written: only some servers take any",
@@ -125,7 +125,7 @@ fn check_region(context: &GuardContext) -> Option<Finding> {
         );
         return Some(Finding::warn("region-missing", message).hint(format!("region: {DEFAULT_REGION}")));
     }
-    let lacks_region = |storage: &&Storage| storage.kind() == "s3" && storage.text("region").is_none();
+    let lacks_region = |storage: &&Storage| storage.kind() == "s3" && storage.string_field("region").is_none();
     let storage = context.target_storages().find(lacks_region)?;
     let message = format!(
         "storage `{}` has no region: backups sign for `us-west-2`, which a server in another region refuses",
@@ -157,26 +157,27 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
     if context.request.action == Action::Rotate {
         return None;
     }
-    let find_failure = |storage: &Storage| context.subject.left.iter().find(|failed| failed.is_at(storage));
+    let find_failure =
+        |storage: &Storage| context.subject.failed_storages.iter().find(|failed| failed.matches(storage));
     let Some((storage, failed)) = context.target_storages().find_map(|storage| Some((storage, find_failure(storage)?)))
     else {
         return check_failed_endpoint(context);
     };
-    let location = storage.place().unwrap_or_default();
+    let location = storage.location().unwrap_or_default();
     let incident = &failed.incident;
-    Some(match &failed.returned {
-        Returned::Unproven => {
+    Some(match &failed.recovery {
+        StorageRecovery::Unproven => {
             let message =
                 format!("`{location}` failed in incident `{incident}`, and no successful backup there is known since");
             Finding::refuse("target-failed-before", message).hint(Hint::flag("--confirmed-backup", placeholder("NAME")))
         }
-        Returned::Claimed(backup) => {
+        StorageRecovery::Claimed(backup) => {
             let message = format!(
                 "`{location}` failed in incident `{incident}`: whether Backup `{backup}` succeeded there since was not checked"
             );
             Finding::warn("target-return-not-checked", message)
         }
-        Returned::Seen(backup) => {
+        StorageRecovery::Seen(backup) => {
             let message = format!(
                 "`{location}` failed in incident `{incident}` and works again: Backup `{backup}` succeeded there"
             );
@@ -188,7 +189,7 @@ fn check_failed_before(context: &GuardContext) -> Option<Finding> {
 /// Warns if a different bucket on the target's endpoint failed in another open incident.
 fn check_failed_endpoint(context: &GuardContext) -> Option<Finding> {
     let find_failure =
-        |storage: &Storage| context.subject.left.iter().find(|failed| failed.endpoint == storage.endpoint());
+        |storage: &Storage| context.subject.failed_storages.iter().find(|failed| failed.endpoint == storage.endpoint());
     let (storage, failed) = context.target_storages().find_map(|storage| Some((storage, find_failure(storage)?)))?;
     let message = format!(
         "`{}` is on `{}`, where another bucket failed in incident `{}`: this one may not work either",
@@ -202,7 +203,7 @@ fn check_storage_references(context: &GuardContext) -> Vec<Finding> {
     let backup = &context.desired.backup;
     let schedules =
         backup.schedules.iter().map(|schedule| (format!("schedule `{}`", schedule.name), &*schedule.storage));
-    let writers = schedules.chain(backup.pitr_on().map(|name| ("point-in-time recovery".to_owned(), name)));
+    let writers = schedules.chain(backup.active_pitr_storage().map(|name| ("point-in-time recovery".to_owned(), name)));
     let missing = writers.filter(|(_, name)| !backup.storages.contains_key(*name));
     let finding = |(writer, name): (String, &str)| {
         Finding::refuse("storage-dangling", format!("{writer} uses storage `{name}`, which the cluster does not have"))

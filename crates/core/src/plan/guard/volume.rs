@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::GuardContext;
-use crate::model::backup::{Backup, Schedule, Storage};
+use crate::model::backup::{BackupSpec, Schedule, Storage};
 use crate::model::finding::{Finding, Level};
 use crate::model::quantity::Quantity;
 use crate::model::target::Target;
@@ -35,7 +35,7 @@ fn check_claim(context: &GuardContext, storage: &Storage) -> Option<Finding> {
     let level =
         if context.target_storages().any(|target| target.name == storage.name) { Level::Refuse } else { Level::Warn };
     let name = &storage.name;
-    let finding = Finding::of("volume-unusable", level, format!("storage `{name}` {problem}"));
+    let finding = Finding::new("volume-unusable", level, format!("storage `{name}` {problem}"));
     Some(finding.hint(format!("storages.{name}.volume.persistentVolumeClaim")))
 }
 
@@ -53,7 +53,7 @@ fn check_capacity(context: &GuardContext) -> Option<Finding> {
             format!("a schedule on `{}` never deletes a backup, and each one takes a volume of {size}", storage.name);
         return Some(Finding::warn("buffer-unbounded", message).hint(Hint::flag("--retention", 2)));
     };
-    let total = size.times_in_gib(volumes);
+    let total = size.total_gib(volumes);
     let message = format!(
         "`{}` needs up to {volumes} volumes of {size}, {total} GiB, and one more for each failed backup",
         storage.name
@@ -81,7 +81,7 @@ pub(super) fn volume_size(storage: &Storage) -> Option<Quantity> {
 }
 
 /// Returns the peak number of volumes of a storage, or `None` if a schedule keeps every backup.
-pub(super) fn max_volumes(backup: &Backup, storage: &Storage) -> Option<u128> {
+pub(super) fn max_volumes(backup: &BackupSpec, storage: &Storage) -> Option<u128> {
     backup.schedules_on(&storage.name).map(max_schedule_volumes).sum()
 }
 

@@ -6,18 +6,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::protect::new_incident;
 use crate::lifecycle::{IncidentState, has_resume_stage};
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::{Finding, Level};
-use crate::model::incident::{Action, Incident, Stage, To};
+use crate::model::incident::{Action, Incident, IncidentTarget, Stage};
 use crate::plan::ClusterPlan;
 use crate::plan::affected::AffectedSet;
-use crate::plan::changes::{Change, StorageRole, diff_specs};
+use crate::plan::changes::{BackupChange, StorageRole, diff_specs};
 use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
 use crate::plan::hints::leave_buffer_command;
-use crate::plan::request::{Request, Scope, Subject};
+use crate::plan::request::{PlanSubject, StageRequest, StorageScope};
 use crate::suggestion::{Arguments, Hint, Subcommand, SuggestedCommand, placeholder};
 
-pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
     let current = &subject.current.backup;
     if let Some(merged) = &subject.incident_in_base {
         refuse_unfinished(merged, subject)?;
@@ -27,7 +27,7 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
     let vacated = find_vacated_storages(request, subject)?;
     let unused: Vec<String> = vacated.iter().filter(|name| !current.uses(name)).cloned().collect();
     let is_needed = |counts: &BTreeMap<String, usize>| vacated.iter().any(|name| counts.contains_key(name));
-    let removed = match &subject.held {
+    let removed = match &subject.backup_counts {
         Some(counts) if !is_needed(counts) => unused.as_slice(),
         _ => &[],
     };
@@ -44,29 +44,29 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
 
     let endpoint = current.storages.get(&subject.storage).map(Storage::endpoint).unwrap_or_default();
     let affected = AffectedSet { storages: unused.clone(), endpoint };
-    let draft = || BackupDraft { block: block.clone(), to: To::default(), moved: Vec::new() };
+    let draft = || BackupDraft { block: block.clone(), to: IncidentTarget::default(), moved: Vec::new() };
     let mut incident =
         subject.incident_in_base.clone().unwrap_or_else(|| new_incident(request, subject, &affected, draft()));
-    for earlier in &subject.below {
+    for earlier in &subject.underlying_incidents {
         refuse_unfinished(earlier, subject)?;
         // The earlier incident ends too, so this one takes over its changes.
         incident.schedules.extend(earlier.schedules.iter().cloned());
         incident.to.storages.extend(earlier.to.storages.iter().chain([&earlier.to.binlogs]).cloned());
     }
-    let mut changes = diff_specs(&subject.bare.backup, current, &incident)?;
-    changes.retain(|change| !matches!(change, Change::AddStorage { name, .. } if removed.contains(name)));
-    changes.extend(removed.iter().map(|name| Change::RemoveStorage { name: name.clone() }));
+    let mut changes = diff_specs(&subject.without_overlay.backup, current, &incident)?;
+    changes.retain(|change| !matches!(change, BackupChange::AddStorage { name, .. } if removed.contains(name)));
+    changes.extend(removed.iter().map(|name| BackupChange::RemoveStorage { name: name.clone() }));
     Ok(DesiredState { affected, backup: parse_spec(&block)?, incident, changes })
 }
 
 /// Changes a cleanup plan so that it removes no storage. `current` is the backup spec with the overlay.
-pub fn keep_storages(plan: &mut ClusterPlan, current: &Backup) {
-    plan.changes.retain(|change| !matches!(change, Change::RemoveStorage { .. }));
+pub fn keep_storages(plan: &mut ClusterPlan, current: &BackupSpec) {
+    plan.changes.retain(|change| !matches!(change, BackupChange::RemoveStorage { .. }));
 
     // A storage that an earlier incident added exists only in that incident's overlay, which is deleted too.
     for Storage { name, value } in current.storages.values().cloned() {
         if !plan.desired.storages.contains_key(&name) && !plan.cluster.backup.storages.contains_key(&name) {
-            plan.changes.push(Change::AddStorage { name, value, role: StorageRole::Backups });
+            plan.changes.push(BackupChange::AddStorage { name, value, role: StorageRole::Backups });
         }
     }
 
@@ -76,8 +76,8 @@ pub fn keep_storages(plan: &mut ClusterPlan, current: &Backup) {
 }
 
 /// Refuses to make a temporary state permanent. This checks the current spec, which a later incident may have changed.
-fn refuse_unfinished(merged: &Incident, subject: &Subject) -> Result<(), Finding> {
-    let without_overlay = &subject.bare.backup;
+fn refuse_unfinished(merged: &Incident, subject: &PlanSubject) -> Result<(), Finding> {
+    let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
     let is_in_use = |storages: &[String]| storages.iter().any(|name| current.schedules_on(name).next().is_some());
     let is_pitr_off = merged.pitr.was_enabled && !current.pitr.enabled;
@@ -110,15 +110,15 @@ fn refuse_unfinished(merged: &Incident, subject: &Subject) -> Result<(), Finding
 
 /// Returns the storages that backups moved away from: the original ones or, after a failback, those of the target.
 /// Without an incident, these are the storages that the user selected.
-fn find_vacated_storages(request: &Request, subject: &Subject) -> Result<Vec<String>, Finding> {
+fn find_vacated_storages(request: &StageRequest, subject: &PlanSubject) -> Result<Vec<String>, Finding> {
     let current = &subject.current.backup;
     let is_vacated = |name: &String| match &subject.incident_in_base {
-        Some(merged) if merged.stage == Stage::Failback => !subject.bare.backup.storages.contains_key(name),
-        Some(merged) => subject.below.iter().chain([merged]).any(|incident| {
+        Some(merged) if merged.stage == Stage::Failback => !subject.without_overlay.backup.storages.contains_key(name),
+        Some(merged) => subject.underlying_incidents.iter().chain([merged]).any(|incident| {
             incident.action != Action::Rotate
-                && (incident.from.storages.contains(name) || incident.pitr.storage_was == *name)
+                && (incident.from.storages.contains(name) || incident.pitr.original_storage == *name)
         }),
-        None if request.scope == Scope::OnlyStorage => *name == subject.storage,
+        None if request.scope == StorageScope::OnlyStorage => *name == subject.storage,
         None => {
             current.storages.get(&subject.storage).map(Storage::endpoint) == Some(current.storages[name].endpoint())
         }
@@ -139,7 +139,7 @@ fn find_vacated_storages(request: &Request, subject: &Subject) -> Result<Vec<Str
 }
 
 /// Reports storages that have to stay, Secrets that become unused, and other incidents that end with this one.
-pub(in crate::plan) fn check(request: &Request, subject: &Subject, desired: &DesiredState) -> Vec<Finding> {
+pub(in crate::plan) fn check(request: &StageRequest, subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
     let before = &subject.current.backup.storages;
     let after = &desired.backup.storages;
     let remaining: Vec<String> =
@@ -158,7 +158,7 @@ pub(in crate::plan) fn check(request: &Request, subject: &Subject, desired: &Des
             format!("no storage of this cluster uses Secret `{secret}` now: delete it if nothing else needs it");
         findings.push(Finding::note("secret-unused", message));
     }
-    for earlier in &subject.below {
+    for earlier in &subject.underlying_incidents {
         let message = format!("this incident builds on earlier ones, so `{}` ends too", earlier.id);
         findings.push(Finding::warn("incident-ends-too", message));
     }
@@ -166,12 +166,12 @@ pub(in crate::plan) fn check(request: &Request, subject: &Subject, desired: &Des
 }
 
 /// Explains why `storages` stay in the manifests: a `vacated` storage has, or may have, Backups.
-fn kept_storages_finding(subject: &Subject, storages: &[String], vacated: &[String]) -> Finding {
+fn kept_storages_finding(subject: &PlanSubject, storages: &[String], vacated: &[String]) -> Finding {
     let names = storages.join("`, `");
-    let Some(counts) = &subject.held else {
+    let Some(counts) = &subject.backup_counts else {
         let message = format!("storages stay, because their Backups were not read: `{names}`");
         let (message, hint) = match &subject.backups_unknown {
-            Some(reason) => (format!("{message}; {}", reason.fact), reason.hint.clone()),
+            Some(reason) => (format!("{message}; {}", reason.message), reason.hint.clone()),
             None => (message, Some(Hint::flag("--context", placeholder("NAME")))),
         };
         return Finding::warn("backups-not-read", message).optional_hint(hint);

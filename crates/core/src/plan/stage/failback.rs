@@ -14,11 +14,11 @@ use crate::plan::affected::AffectedSet;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{DesiredState, parse_spec};
 use crate::plan::hints::test_backup_command;
-use crate::plan::request::{Proof, Request, Subject};
+use crate::plan::request::{BackupProof, PlanSubject, StageRequest};
 use crate::plan::retention::check_pruning_resumes;
 use crate::suggestion::{ArgumentValue, Subcommand, SuggestedCommand};
 
-pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
     let Some(merged) = &subject.incident_in_base else {
         let message = format!("incident `{}` is not merged, so no backups have left", request.incident);
         return Err(Finding::refuse("stage-order", message).hint(SuggestedCommand::leeward(Subcommand::Status)));
@@ -26,7 +26,7 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
     if !merged.action.is_outage() {
         refuse_superseded(merged, &subject.history)?;
     }
-    let without_overlay = &subject.bare.backup;
+    let without_overlay = &subject.without_overlay.backup;
     let current = &subject.current.backup;
     let mut block = without_overlay.value.clone();
     if merged.action != Action::Rotate {
@@ -44,7 +44,7 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
     let incident = Incident { stage: Stage::Failback, confirmed_backup, ..merged.clone() };
     let backup = parse_spec(&block)?;
     let changes = diff_specs(without_overlay, &backup, &incident)?;
-    let affected = AffectedSet { storages: merged.old_homes(), endpoint: merged.from.endpoint.clone() };
+    let affected = AffectedSet { storages: merged.original_storages(), endpoint: merged.from.endpoint.clone() };
     Ok(DesiredState { affected, backup, incident, changes })
 }
 
@@ -52,8 +52,8 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
 ///
 /// A binlog collector with bad keys stops every backup (docs/operator.md 9). After a buffer, the operator marks the
 /// binlog gap on the newest backup, and fails every reconciliation if that is on a volume (docs/operator.md 12.12).
-fn must_pause_pitr(merged: &Incident, subject: &Subject) -> bool {
-    if merged.stage == Stage::Failback || !subject.bare.backup.pitr.enabled {
+fn must_pause_pitr(merged: &Incident, subject: &PlanSubject) -> bool {
+    if merged.stage == Stage::Failback || !subject.without_overlay.backup.pitr.enabled {
         return false;
     }
 
@@ -69,7 +69,7 @@ fn restores_old_secret(merged: &Incident) -> bool {
 }
 
 /// Checks that the original storage and its keys work, and warns about backups that will be deleted.
-pub(in crate::plan) fn check(subject: &Subject, desired: &DesiredState) -> Vec<Finding> {
+pub(in crate::plan) fn check(subject: &PlanSubject, desired: &DesiredState) -> Vec<Finding> {
     let mut findings = match &subject.incident_in_base {
         Some(merged) if restores_old_secret(merged) => secret_switch_warnings(merged, subject),
         Some(merged) if merged.has_new_keys() => {
@@ -90,14 +90,16 @@ pub(in crate::plan) fn check(subject: &Subject, desired: &DesiredState) -> Vec<F
         }
         _ => vec![check_backup_proof(subject, &desired.incident)],
     };
-    findings.extend(subject.ending.iter().map(|name| pending_deletion_warning(name, subject, &desired.incident)));
+    findings.extend(
+        subject.terminating_backups.iter().map(|name| pending_deletion_warning(name, subject, &desired.incident)),
+    );
     findings.extend(check_pruning_resumes(subject, desired));
     findings
 }
 
 /// Warns about a Backup whose deletion was blocked by the outage, and can now finish.
-fn pending_deletion_warning(name: &str, subject: &Subject, incident: &Incident) -> Finding {
-    let storages = incident.homes().join("`, `");
+fn pending_deletion_warning(name: &str, subject: &PlanSubject, incident: &Incident) -> Finding {
+    let storages = incident.destination_storages().join("`, `");
     let message =
         format!("Backup `{name}` is being deleted, and `{storages}` works again: its data goes now unless you keep it");
     let keep_data = SuggestedCommand::kubectl("patch")
@@ -110,13 +112,13 @@ fn pending_deletion_warning(name: &str, subject: &Subject, incident: &Incident) 
 }
 
 /// Returns the Secret that the storage had before the incident.
-fn old_secret(subject: &Subject) -> &str {
-    let storage = subject.bare.backup.storages.get(&subject.storage);
+fn old_secret(subject: &PlanSubject) -> &str {
+    let storage = subject.without_overlay.backup.storages.get(&subject.storage);
     storage.and_then(Storage::credentials_secret).unwrap_or_default()
 }
 
 /// Warns that both the old and the new Secret need working keys.
-fn secret_switch_warnings(merged: &Incident, subject: &Subject) -> Vec<Finding> {
+fn secret_switch_warnings(merged: &Incident, subject: &PlanSubject) -> Vec<Finding> {
     let new = &merged.to.target;
     let old = old_secret(subject);
     let content = format!("Secret `{old}` needs working keys before you merge this: no backup can prove them earlier");
@@ -125,27 +127,27 @@ fn secret_switch_warnings(merged: &Incident, subject: &Subject) -> Vec<Finding> 
 }
 
 /// Reports the backup that shows that the original storage works, or refuses if there is none.
-fn check_backup_proof(subject: &Subject, incident: &Incident) -> Finding {
-    let original_storages = incident.homes().join("`, `");
+fn check_backup_proof(subject: &PlanSubject, incident: &Incident) -> Finding {
+    let original_storages = incident.destination_storages().join("`, `");
 
     // Once a failback is merged, the original storage is the default for test backups.
     let is_first_failback = subject.incident_in_base.as_ref().is_some_and(|merged| merged.stage != Stage::Failback);
-    let storage = if is_first_failback { incident.homes().into_iter().next() } else { None };
+    let storage = if is_first_failback { incident.destination_storages().into_iter().next() } else { None };
     let latest = subject.history.iter().chain([incident]).max_by_key(|other| &other.opened_at).unwrap_or(incident);
     let test_backup = test_backup_command(&latest.id, &incident.cluster).optional_flag("--storage", storage);
     match (&subject.proof, &incident.confirmed_backup) {
-        (Proof::Refuted { fact: message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
-        (Proof::Word, None) => {
+        (BackupProof::Refuted { message }, _) => Finding::refuse("unconfirmed", message.as_str()).hint(test_backup),
+        (BackupProof::Unchecked, None) => {
             let message = format!("no successful full backup is known on `{original_storages}` since the incident");
             Finding::refuse("unconfirmed", message).hint(test_backup)
         }
-        (Proof::Word, Some(name)) => {
+        (BackupProof::Unchecked, Some(name)) => {
             let message = format!(
                 "assuming that Backup `{name}` succeeded on `{original_storages}`: no access to the cluster to check it"
             );
             Finding::note("backup-not-checked", message)
         }
-        (Proof::Verdict { backup, storage, .. } | Proof::Seen { backup, storage }, _) => {
+        (BackupProof::Verdict { backup, storage, .. } | BackupProof::Seen { backup, storage }, _) => {
             Finding::note("backup-verified", format!("Backup `{backup}` succeeded on `{storage}`"))
         }
     }

@@ -7,13 +7,13 @@ mod resume;
 
 use super::desired::DesiredState;
 use super::drift::needs_protect_again;
-use super::request::{Request, Subject};
+use super::request::{PlanSubject, StageRequest};
 use crate::model::finding::Finding;
 use crate::model::incident::Stage;
 use crate::suggestion::Hint;
 
 /// Returns the state after the requested stage, or the refusal that prevents planning it.
-pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
     refuse_passed_stage(request, subject)?;
 
     match request.stage {
@@ -26,7 +26,7 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
 
 /// Refuses to go back to an earlier stage, except to repair the overlay. For example, `protect` after `resume` would
 /// turn point-in-time recovery off again.
-fn refuse_passed_stage(request: &Request, subject: &Subject) -> Result<(), Finding> {
+fn refuse_passed_stage(request: &StageRequest, subject: &PlanSubject) -> Result<(), Finding> {
     let Some(merged) = &subject.incident_in_base else { return Ok(()) };
     if request.stage.has_reached(merged.stage) || needs_protect_again(merged, &subject.current.backup, &subject.history)
     {

@@ -4,23 +4,25 @@
 
 use serde_json::json;
 
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::finding::Finding;
-use crate::model::incident::{Action, ClusterName, EXPIRY_ANNOTATION, From, Incident, PitrBefore, Stage, To};
+use crate::model::incident::{
+    Action, AffectedStorages, EXPIRY_ANNOTATION, Incident, IncidentCluster, IncidentTarget, PitrBefore, Stage,
+};
 use crate::plan::affected::{AffectedSet, find_affected};
 use crate::plan::binlogs::BinlogDestination;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{BackupDraft, DesiredState, parse_spec};
 use crate::plan::failover::move_to_target;
 use crate::plan::incident_id::next_id;
-use crate::plan::request::{Request, Subject};
+use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::rotate::rotate_keys;
 use crate::suggestion::{ArgumentValue, Hint};
 
-pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
-    let without_overlay = &subject.bare.backup;
+pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
+    let without_overlay = &subject.without_overlay.backup;
     let affected = find_affected(request, subject)?;
-    let draft = BackupDraft { block: without_overlay.value.clone(), to: To::default(), moved: Vec::new() };
+    let draft = BackupDraft { block: without_overlay.value.clone(), to: IncidentTarget::default(), moved: Vec::new() };
     let draft = match request.action {
         Action::Rotate => rotate_keys(request, subject, &affected, draft)?,
         Action::Failover | Action::Buffer => move_to_target(request, subject, &affected, draft)?,
@@ -52,7 +54,7 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
 /// Annotates each target storage with the expiry date of its key, so that `leeward status` can warn in time.
 ///
 /// If the request has no date, one that this incident set earlier is kept. The date of the old key becomes `never`.
-fn annotate_key_expiry(request: &Request, subject: &Subject, mut draft: BackupDraft) -> BackupDraft {
+fn annotate_key_expiry(request: &StageRequest, subject: &PlanSubject, mut draft: BackupDraft) -> BackupDraft {
     if request.action == Action::Buffer {
         return draft;
     }
@@ -78,7 +80,7 @@ fn annotate_key_expiry(request: &Request, subject: &Subject, mut draft: BackupDr
 
 /// Refuses to change the target of a merged incident. Its schedules would keep their names, so retention would delete
 /// their backups on the first target (docs/operator.md 5).
-fn refuse_other_target(subject: &Subject, draft: &BackupDraft) -> Result<(), Finding> {
+fn refuse_other_target(subject: &PlanSubject, draft: &BackupDraft) -> Result<(), Finding> {
     let differs = |merged: &&Incident| {
         // Repeating a rotation without the name of its new Secret would switch back to the old one.
         let drops_new_secret = draft.to.target.is_empty() && !merged.to.target.is_empty();
@@ -95,7 +97,7 @@ fn refuse_other_target(subject: &Subject, draft: &BackupDraft) -> Result<(), Fin
 
 /// Refuses a second in-place rotation in a merged incident. The annotation that restarts the binlog collector holds the
 /// incident id, so it would not change.
-fn refuse_repeated_rotation(subject: &Subject, backup: &Backup, incident: &Incident) -> Result<(), Finding> {
+fn refuse_repeated_rotation(subject: &PlanSubject, backup: &BackupSpec, incident: &Incident) -> Result<(), Finding> {
     let Some(merged) = &subject.incident_in_base else { return Ok(()) };
     let is_in_place = incident.action == Action::Rotate && incident.to.target.is_empty() && merged.to.target.is_empty();
     if !is_in_place || !diff_specs(&subject.current.backup, backup, incident)?.is_empty() {
@@ -109,12 +111,12 @@ fn refuse_repeated_rotation(subject: &Subject, backup: &Backup, incident: &Incid
 
 /// Returns the content of `incident.yaml` at stage `protect`.
 pub(super) fn new_incident(
-    request: &Request,
-    subject: &Subject,
+    request: &StageRequest,
+    subject: &PlanSubject,
     affected: &AffectedSet,
     draft: BackupDraft,
 ) -> Incident {
-    let cluster = &subject.bare;
+    let cluster = &subject.without_overlay;
     Incident {
         api_version: "leeward/v1".to_owned(),
         kind: "Incident".to_owned(),
@@ -123,7 +125,7 @@ pub(super) fn new_incident(
         action: request.action,
         cause: request.cause.clone(),
         opened_at: request.opened_at.clone(),
-        cluster: ClusterName {
+        cluster: IncidentCluster {
             root: cluster.id.root.as_str().to_owned(),
             // Keep the recorded namespace, because branches and verdicts identify the incident by it.
             namespace: match &subject.incident_in_base {
@@ -133,12 +135,12 @@ pub(super) fn new_incident(
             name: cluster.id.name.clone(),
             cr_version: cluster.cr_version.clone().unwrap_or_default(),
         },
-        from: From { storages: affected.storages.clone(), endpoint: affected.endpoint.clone() },
+        from: AffectedStorages { storages: affected.storages.clone(), endpoint: affected.endpoint.clone() },
         to: draft.to,
         schedules: draft.moved,
         pitr: PitrBefore {
             was_enabled: BinlogDestination::find(subject).is_some(),
-            storage_was: cluster.backup.pitr.storage.clone().unwrap_or_default(),
+            original_storage: cluster.backup.pitr.storage.clone().unwrap_or_default(),
         },
         confirmed_backup: None,
     }

@@ -7,19 +7,19 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use crate::lifecycle::has_resume_stage;
-use crate::model::backup::{Backup, Storage};
+use crate::model::backup::{BackupSpec, Storage};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Incident, MovedSchedule, Stage};
 use crate::plan::affected::AffectedSet;
 use crate::plan::changes::diff_specs;
 use crate::plan::desired::{DesiredState, parse_spec};
 use crate::plan::drift::find_returned_schedule;
-use crate::plan::hints::{again, leave_buffer_command};
-use crate::plan::request::{Request, Subject};
+use crate::plan::hints::{leave_buffer_command, protect_command};
+use crate::plan::request::{PlanSubject, StageRequest};
 use crate::plan::retention;
 use crate::suggestion::Hint;
 
-pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<DesiredState, Finding> {
+pub(super) fn desired_state(request: &StageRequest, subject: &PlanSubject) -> Result<DesiredState, Finding> {
     let Some(merged) = &subject.incident_in_base else {
         let message = format!("stage protect of incident `{}` is not merged yet", request.incident);
         return Err(Finding::refuse("stage-order", message).hint(Hint::flag("--stage", Stage::Protect.as_str())));
@@ -63,16 +63,18 @@ pub(super) fn desired_state(request: &Request, subject: &Subject) -> Result<Desi
         ..merged.clone()
     };
     let affected = AffectedSet { storages: merged.from.storages.clone(), endpoint: merged.from.endpoint.clone() };
-    let changes = diff_specs(&subject.bare.backup, &backup, &incident)?;
+    let changes = diff_specs(&subject.without_overlay.backup, &backup, &incident)?;
     Ok(DesiredState { affected, backup, incident, changes })
 }
 
 /// Returns the moved schedules of an outage without those that were deleted from the manifests since.
-fn remaining_schedules(merged: &Incident, subject: &Subject) -> Vec<MovedSchedule> {
+fn remaining_schedules(merged: &Incident, subject: &PlanSubject) -> Vec<MovedSchedule> {
     let current = &subject.current.backup;
     let mut remaining = merged.schedules.clone();
-    remaining
-        .retain(|moved| current.schedule(&moved.now).is_some() || subject.bare.backup.schedule(&moved.was).is_some());
+    remaining.retain(|moved| {
+        current.schedule(&moved.new_name).is_some()
+            || subject.without_overlay.backup.schedule(&moved.original_name).is_some()
+    });
 
     // Keep the full list if another incident may have renamed a schedule, and in a planned move, which matches
     // schedules to storages by position.
@@ -81,26 +83,26 @@ fn remaining_schedules(merged: &Incident, subject: &Subject) -> Vec<MovedSchedul
 }
 
 /// Refuses to resume again while a moved schedule is back on the failed storage: this stage would leave it there.
-fn refuse_returned_schedule(merged: &Incident, current: &Backup, history: &[Incident]) -> Result<(), Finding> {
+fn refuse_returned_schedule(merged: &Incident, current: &BackupSpec, history: &[Incident]) -> Result<(), Finding> {
     if merged.stage != Stage::Resume {
         return Ok(());
     }
     let Some(schedule) = find_returned_schedule(merged, current, history) else { return Ok(()) };
 
     let message = format!("schedule `{}` writes to `{}` again", schedule.name, schedule.storage);
-    Err(Finding::refuse("schedule-changed", message).hint(again(merged)))
+    Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)))
 }
 
 /// Refuses to continue an incident if a later one has moved its backups again.
 pub(super) fn refuse_superseded(merged: &Incident, history: &[Incident]) -> Result<(), Finding> {
-    let Some(later) = history.iter().find(|later| later.moved_on_from(merged)) else { return Ok(()) };
+    let Some(later) = history.iter().find(|later| later.supersedes(merged)) else { return Ok(()) };
     let message = format!("the later incident `{}` has already moved the backups", later.id);
     Err(Finding::refuse("incident-moved", message).hint(Hint::flag("--incident", &later.id)))
 }
 
 /// Refuses a planned move if its schedules or binlog storage have been changed since stage protect.
-fn refuse_changed_writers(merged: &Incident, current: &Backup) -> Result<(), Finding> {
-    let find_recorded = |name: &str| merged.schedules.iter().find(|moved| moved.now == name);
+fn refuse_changed_writers(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
+    let find_recorded = |name: &str| merged.schedules.iter().find(|moved| moved.new_name == name);
     for schedule in &current.schedules {
         let is_old = merged.from.storages.contains(&schedule.storage);
         let is_new = merged.to.storages.contains(&schedule.storage);
@@ -113,12 +115,12 @@ fn refuse_changed_writers(merged: &Incident, current: &Backup) -> Result<(), Fin
             }
             _ => continue,
         };
-        return Err(Finding::refuse("schedule-changed", message).hint(again(merged)));
+        return Err(Finding::refuse("schedule-changed", message).hint(protect_command(merged)));
     }
     let binlogs = current.pitr.storage.as_deref().unwrap_or_default();
-    if merged.moves_binlogs() && binlogs != merged.pitr.storage_was && binlogs != merged.to.binlogs {
+    if merged.moves_binlogs() && binlogs != merged.pitr.original_storage && binlogs != merged.to.binlogs {
         let message = format!("point-in-time recovery now uses storage `{binlogs}`");
-        return Err(Finding::refuse("pitr-elsewhere", message).hint(again(merged)));
+        return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
     Ok(())
 }
@@ -129,7 +131,7 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
     let storage_at = |index: usize| merged.to.storages.get(index).or(merged.to.storages.first());
     let schedules = block.get_mut("schedule").and_then(Value::as_array_mut).into_iter().flatten();
     for schedule in schedules {
-        let position = merged.schedules.iter().position(|moved| schedule["name"] == moved.now.as_str());
+        let position = merged.schedules.iter().position(|moved| schedule["name"] == moved.new_name.as_str());
         if let Some(storage) = position.and_then(storage_at)
             && let Some(schedule) = schedule.as_object_mut()
         {
@@ -143,16 +145,16 @@ fn switch_to_target(block: &mut Value, merged: &Incident, history: &[Incident]) 
 }
 
 /// Refuses if a storage that the incident added has been removed.
-fn refuse_missing_storage(merged: &Incident, current: &Backup) -> Result<(), Finding> {
+fn refuse_missing_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let names = merged.to.storages.iter().chain([&merged.to.binlogs]);
     let is_missing = |name: &&String| !name.is_empty() && !current.storages.contains_key(*name);
     let Some(name) = names.into_iter().find(is_missing) else { return Ok(()) };
     let message = format!("storage `{name}`, which stage protect added, is no longer in Git");
-    Err(Finding::refuse("storage-gone", message).hint(again(merged)))
+    Err(Finding::refuse("storage-gone", message).hint(protect_command(merged)))
 }
 
 /// Refuses if a later incident has moved the binlogs. That incident has to be resumed instead.
-fn refuse_taken_over(merged: &Incident, current: &Backup, history: &[Incident]) -> Result<(), Finding> {
+fn refuse_taken_over(merged: &Incident, current: &BackupSpec, history: &[Incident]) -> Result<(), Finding> {
     let opened_at = |incident: &Incident| incident.opened_at.parse::<Timestamp>().ok();
     let has_binlogs = |incident: &&Incident| {
         !incident.to.binlogs.is_empty() && current.pitr.storage.as_ref() == Some(&incident.to.binlogs)
@@ -164,20 +166,20 @@ fn refuse_taken_over(merged: &Incident, current: &Backup, history: &[Incident]) 
 }
 
 /// Refuses if binlogs would go to a storage other than the incident's, or to the failed endpoint.
-fn refuse_wrong_binlog_storage(merged: &Incident, current: &Backup) -> Result<(), Finding> {
+fn refuse_wrong_binlog_storage(merged: &Incident, current: &BackupSpec) -> Result<(), Finding> {
     let pitr_storage = current.pitr.storage.as_deref().unwrap_or_default();
     if pitr_storage != merged.to.binlogs {
         let message = format!(
             "point-in-time recovery uses storage `{pitr_storage}` in Git, but incident `{}` proved `{}`",
             merged.id, merged.to.binlogs
         );
-        return Err(Finding::refuse("pitr-elsewhere", message).hint(again(merged)));
+        return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
     let endpoint = current.storages.get(pitr_storage).map(Storage::endpoint).unwrap_or_default();
     if merged.action != Action::Rotate && endpoint == merged.from.endpoint {
         let message =
             format!("point-in-time recovery would go to `{pitr_storage}` on `{endpoint}`, the failed endpoint");
-        return Err(Finding::refuse("pitr-elsewhere", message).hint(again(merged)));
+        return Err(Finding::refuse("pitr-elsewhere", message).hint(protect_command(merged)));
     }
     Ok(())
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, PitrBefore, Stage};
-use crate::plan::Change;
+use crate::plan::BackupChange;
 
 /// Returns stage cleanup of a failover that was resumed.
 fn cleanup() -> PlanCase {
@@ -14,7 +14,7 @@ fn cleanup() -> PlanCase {
 /// Sets the number of live Backups on each storage.
 fn with_backup_counts(case: PlanCase, counts: &[(&str, usize)]) -> PlanCase {
     let counts: BTreeMap<String, usize> = counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
-    case.with_subject(move |subject| subject.held = Some(counts.clone()))
+    case.with_subject(move |subject| subject.backup_counts = Some(counts.clone()))
 }
 
 #[test]
@@ -43,7 +43,7 @@ fn cleanup_also_ends_an_underlying_incident() {
             let pitr = PitrBefore { was_enabled: false, ..merged.pitr.clone() };
             let rotation = Incident { id: "keys".to_owned(), action: Action::Rotate, pitr, ..merged.clone() };
             subject.incident_in_base = Some(rotation);
-            subject.below = vec![merged];
+            subject.underlying_incidents = vec![merged];
         })
     };
     let id = PlanCase::failover().plan().incident.unwrap().id;
@@ -59,8 +59,10 @@ fn removes_a_storage_only_if_it_has_no_backups() {
     let is_removed = |case: &PlanCase| {
         let plan = case.plan();
         assert!(!plan.is_refused(), "{:#?}", plan.findings);
-        let is_removed =
-            plan.changes.iter().any(|change| matches!(change, Change::RemoveStorage { name } if name == "minio-a"));
+        let is_removed = plan
+            .changes
+            .iter()
+            .any(|change| matches!(change, BackupChange::RemoveStorage { name } if name == "minio-a"));
         assert_eq!(is_removed, !plan.desired.storages.contains_key("minio-a"));
         is_removed
     };

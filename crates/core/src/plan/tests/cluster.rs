@@ -16,7 +16,7 @@ fn lists_the_checks_that_need_cluster_access() {
 
 #[test]
 fn warns_about_a_paused_cluster() {
-    PlanCase::failover().with_subject(|subject| subject.bare.is_paused = true).assert_findings(
+    PlanCase::failover().with_subject(|subject| subject.without_overlay.is_paused = true).assert_findings(
         "cluster-paused",
         "warn: the cluster is paused (`spec.pause`), so no backup runs\n  hint: pause: false",
     );

@@ -2,11 +2,11 @@
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Incident, Stage};
-use crate::plan::Proof;
+use crate::plan::BackupProof;
 
 /// Merges the case and requests a failback, with a successful Backup on the original storage.
 fn failback(case: PlanCase) -> PlanCase {
-    let seen = Proof::Seen { backup: "home-1".to_owned(), storage: "minio-a".to_owned() };
+    let seen = BackupProof::Seen { backup: "home-1".to_owned(), storage: "minio-a".to_owned() };
     case.merged().with_request(|request| request.stage = Stage::Failback).with_subject(|subject| subject.proof = seen)
 }
 
@@ -23,7 +23,7 @@ const ONLY_SCHEDULES: Restored = Restored { schedules: true, pitr: false };
 fn restored(case: &PlanCase) -> Restored {
     let plan = case.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
-    let original = &case.subject.bare.backup;
+    let original = &case.subject.without_overlay.backup;
     Restored { schedules: original.schedules == plan.desired.schedules, pitr: original.pitr == plan.desired.pitr }
 }
 
@@ -50,7 +50,7 @@ fn refuses_without_a_backup_on_the_original_storage() {
     let message = "no successful full backup is known on `minio-a` since the incident";
     let hint = "leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --storage minio-a";
     let unproven = failback(PlanCase::resume())
-        .with_subject(|subject| subject.proof = Proof::Word)
+        .with_subject(|subject| subject.proof = BackupProof::Unchecked)
         .with_request(|request| request.confirmed_backup = None);
     unproven.assert_findings("unconfirmed", &format!("refuse: {message}\n  hint: {hint}"));
 }
@@ -59,7 +59,8 @@ fn refuses_without_a_backup_on_the_original_storage() {
 fn warns_about_pending_backup_deletions() {
     let message = "Backup `old-1` is being deleted, and `minio-a` works again: its data goes now unless you keep it";
     let keep = r#"kubectl patch pxc-backup old-1 -n pxc-a --type merge -p '{"metadata":{"finalizers":null}}'"#;
-    let ending = failback(PlanCase::resume()).with_subject(|subject| subject.ending = vec!["old-1".to_owned()]);
+    let ending =
+        failback(PlanCase::resume()).with_subject(|subject| subject.terminating_backups = vec!["old-1".to_owned()]);
     ending.assert_findings("backup-ending", &format!("warn: {message}\n  hint: {keep}"));
 }
 
@@ -69,7 +70,7 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     let first = failback(rotated.clone());
     assert_eq!(restored(&first), ONLY_SCHEDULES);
     assert_eq!(first.plan().incident.unwrap().confirmed_backup, None, "that backup had the new keys");
-    assert_eq!(first.plan().desired.storages, first.subject.bare.backup.storages);
+    assert_eq!(first.plan().desired.storages, first.subject.without_overlay.backup.storages);
     assert_eq!(first.plan().state.unwrap().step_and_total().1, 2);
     let message = "Secret `a-keys` needs working keys before you merge this: no backup can prove them earlier";
     first.assert_findings("secret-content", &format!("warn: {message}"));
@@ -77,7 +78,7 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
     first.assert_findings("old-secret", &format!("warn: {message}"));
 
     let second = first.merged().with_request(|request| request.stage = Stage::Failback);
-    let second = second.with_subject(|subject| subject.proof = Proof::Word);
+    let second = second.with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert!(second.findings("unconfirmed").starts_with("refuse: no successful full backup is known on `minio-a`"));
     assert_eq!(restored(&failback(second)), EVERYTHING);
 
@@ -89,11 +90,11 @@ fn storages_get_their_old_secret_back_and_binlogs_wait_for_a_backup_with_it() {
 #[test]
 fn undoing_an_in_place_rotation_needs_a_backup_and_removes_the_annotation() {
     let rotation = failback(PlanCase::rotate(None));
-    assert_eq!(rotation.plan().desired, rotation.subject.bare.backup);
+    assert_eq!(rotation.plan().desired, rotation.subject.without_overlay.backup);
     let message =
         "put the old keys into Secret `a-keys` before you merge this: the binlog collector then reads it again";
     rotation.assert_findings("secret-content", &format!("warn: {message}"));
-    rotation.with_subject(|subject| subject.proof = Proof::Word).assert_findings(
+    rotation.with_subject(|subject| subject.proof = BackupProof::Unchecked).assert_findings(
         "unconfirmed",
         "refuse: no successful full backup is known on `minio-a` since the incident\n  hint: leeward verify --incident inc1 --cluster prod:pxc-a/cluster1 --test-backup --storage minio-a",
     );
@@ -114,7 +115,7 @@ fn refuses_to_undo_a_rotation_that_a_later_incident_builds_on() {
 #[test]
 fn a_planned_move_is_taken_back_from_either_stage() {
     let first = PlanCase::failover().with_request(|request| request.action = Action::Move);
-    let early = failback(first.clone()).with_subject(|subject| subject.proof = Proof::Word);
+    let early = failback(first.clone()).with_subject(|subject| subject.proof = BackupProof::Unchecked);
     assert_eq!(restored(&early), EVERYTHING);
     assert_eq!(early.plan().effect, Vec::new());
     let moved = first.merged().confirm_resume();
@@ -130,14 +131,14 @@ fn cleanup_after_failback_waits_until_the_target_has_no_backups() {
     let clean_up = |case: PlanCase, counts: &[(&str, usize)]| {
         let counts = counts.iter().map(|(name, count)| ((*name).to_owned(), *count)).collect();
         let case = failback(case).merged().with_request(|request| request.stage = Stage::Cleanup);
-        case.with_subject(|subject| subject.held = Some(counts))
+        case.with_subject(|subject| subject.backup_counts = Some(counts))
     };
     let needed = clean_up(PlanCase::resume(), &[("minio-b", 2)]);
     needed.assert_findings("backups-held", "refuse: storages stay while Backups need them, 2 now: `minio-b`, `minio-b-binlogs`\n  hint: leeward backups --cluster prod:pxc-a/cluster1 --storage minio-b");
     let hint = clean_up(PlanCase::resume(), &[("minio-b-binlogs", 1)]).findings("backups-held");
     assert!(hint.ends_with(" --storage minio-b-binlogs"), "the hint names a storage that has backups: {hint}");
     let done = clean_up(PlanCase::resume(), &[("minio-a", 2)]);
-    assert_eq!(done.plan().desired, done.subject.bare.backup);
+    assert_eq!(done.plan().desired, done.subject.without_overlay.backup);
     let expected = "refuse: point-in-time recovery is still off: stage failback turns it on after a backup at home\n  hint: --stage failback";
     clean_up(PlanCase::buffer(), &[]).assert_findings("cleanup-early", expected);
 }

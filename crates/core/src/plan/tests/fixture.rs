@@ -4,17 +4,17 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::cluster::Cluster;
-use crate::model::incident::{Action, Cause, Stage};
+use crate::model::incident::{Action, IncidentCause, Stage};
 use crate::model::name::IncidentId;
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
 use crate::model::target::Target;
-use crate::model::target_entry::{TargetEntry, WrittenAs};
-use crate::model::version::{Rules, Version};
+use crate::model::target_entry::{TargetEntry, TargetSyntax};
+use crate::model::version::{Version, VersionRules};
 use crate::model::yaml;
-use crate::plan::{ClusterPlan, Proof, Request, Scope, Subject, plan};
+use crate::plan::{BackupProof, ClusterPlan, PlanSubject, StageRequest, StorageScope, plan};
 
 /// A cluster with one storage that fails, one that does not, a schedule on each, and point-in-time recovery.
 const CLUSTER: &str = "
@@ -47,11 +47,11 @@ const NAS: &str = "{type: filesystem, size: 10Gi, accessModes: [ReadWriteMany], 
 /// The input of one call to [`plan`].
 #[derive(Clone)]
 pub(super) struct PlanCase {
-    pub(super) request: Request,
+    pub(super) request: StageRequest,
     /// The cluster whose plan the test checks.
-    pub(super) subject: Subject,
+    pub(super) subject: PlanSubject,
     /// Further clusters in the same plan.
-    pub(super) more_subjects: Vec<Subject>,
+    pub(super) more_subjects: Vec<PlanSubject>,
     /// Clusters of the repository that are not planned.
     pub(super) others: Vec<Cluster>,
 }
@@ -94,36 +94,36 @@ impl PlanCase {
 
     fn new(action: Action, target: Option<Target>) -> Self {
         let without_overlay = parse_cluster(CLUSTER);
-        let subject = Subject {
+        let subject = PlanSubject {
             current: without_overlay.clone(),
-            bare: without_overlay,
+            without_overlay,
             storage: "minio-a".to_owned(),
             target,
-            targets: Vec::new(),
-            own_config: None,
+            target_names: Vec::new(),
+            local_config_path: None,
             rules: rules("1.20.0"),
             owners: Vec::new(),
             secrets: BTreeSet::new(),
             renamed_secrets: Vec::new(),
             foreign_secrets: Vec::new(),
-            has_namesake: false,
-            has_empty_binlog_place: true,
+            has_name_clash: false,
+            is_binlog_location_empty: true,
             incident_in_base: None,
             history: Vec::new(),
-            proof: Proof::Word,
-            left: Vec::new(),
-            held: None,
+            proof: BackupProof::Unchecked,
+            failed_storages: Vec::new(),
+            backup_counts: None,
             backups_unknown: None,
-            ending: Vec::new(),
-            below: Vec::new(),
+            terminating_backups: Vec::new(),
+            underlying_incidents: Vec::new(),
         };
-        let request = Request {
+        let request = StageRequest {
             action,
             stage: Stage::Protect,
             incident: IncidentId::parse("inc1").unwrap(),
             opened_at: "2026-11-22T10:00:00Z".to_owned(),
-            cause: Cause::default(),
-            scope: Scope::Endpoint,
+            cause: IncidentCause::default(),
+            scope: StorageScope::Endpoint,
             retention: None,
             confirmed_backup: None,
             new_secret: None,
@@ -143,7 +143,7 @@ impl PlanCase {
 
     /// Patches `spec.backup` in the user's own manifest, which affects the cluster with and without the overlay.
     pub(super) fn patch_manifest(mut self, patch: &str) -> Self {
-        for cluster in [&mut self.subject.bare, &mut self.subject.current] {
+        for cluster in [&mut self.subject.without_overlay, &mut self.subject.current] {
             cluster.backup = patched_spec(&cluster.backup, patch);
         }
         self
@@ -166,19 +166,19 @@ impl PlanCase {
         self
     }
 
-    pub(super) fn with_request(mut self, change: impl FnOnce(&mut Request)) -> Self {
+    pub(super) fn with_request(mut self, change: impl FnOnce(&mut StageRequest)) -> Self {
         change(&mut self.request);
         self
     }
 
-    pub(super) fn with_subject(mut self, change: impl FnOnce(&mut Subject)) -> Self {
+    pub(super) fn with_subject(mut self, change: impl FnOnce(&mut PlanSubject)) -> Self {
         change(&mut self.subject);
         self
     }
 
     /// Returns a copy of the cluster with another name and a patched `spec.backup`.
     pub(super) fn copy_cluster(&self, name: &str, patch: &str) -> Cluster {
-        let mut copy = self.subject.bare.clone();
+        let mut copy = self.subject.without_overlay.clone();
         name.clone_into(&mut copy.id.name);
         copy.backup = patched_spec(&copy.backup, patch);
         copy
@@ -192,7 +192,7 @@ impl PlanCase {
 
     /// Returns the plan of the first cluster.
     pub(super) fn plan(&self) -> ClusterPlan {
-        let subjects: Vec<Subject> = std::iter::once(&self.subject).chain(&self.more_subjects).cloned().collect();
+        let subjects: Vec<PlanSubject> = std::iter::once(&self.subject).chain(&self.more_subjects).cloned().collect();
         plan(&self.request, subjects, &self.others).clusters.remove(0)
     }
 
@@ -201,7 +201,7 @@ impl PlanCase {
         let findings = self.plan().findings.into_iter().filter(|finding| finding.id == id);
         let lines = findings.map(|finding| {
             let hint = finding.hint.map(|hint| format!("\n  hint: {hint}")).unwrap_or_default();
-            format!("{}: {}{hint}", finding.level.as_str(), finding.fact)
+            format!("{}: {}{hint}", finding.level.as_str(), finding.message)
         });
         lines.collect::<Vec<_>>().join("\n")
     }
@@ -214,24 +214,24 @@ impl PlanCase {
 }
 
 fn parse_cluster(text: &str) -> Cluster {
-    let object = Object::new(yaml::documents(text).unwrap().remove(0));
-    Cluster::read(&RepoPath::parse("prod").unwrap(), &object, None).unwrap().unwrap()
+    let object = Object::new(yaml::parse_documents(text).unwrap().remove(0));
+    Cluster::from_object(&RepoPath::parse("prod").unwrap(), &object, None).unwrap().unwrap()
 }
 
 fn parse_target(name: &str, entry: &str) -> Target {
-    yaml::parse::<TargetEntry>(entry).unwrap().target(name, WrittenAs::Fields).unwrap()
+    yaml::parse::<TargetEntry>(entry).unwrap().to_target(name, TargetSyntax::Fields).unwrap()
 }
 
 /// Returns the rules for an operator and a `crVersion` that both have this version.
-pub(super) fn rules(version: &str) -> Rules {
+pub(super) fn rules(version: &str) -> VersionRules {
     let version = Version::parse(version).unwrap();
-    Rules::new(Some(version), Some(version)).unwrap()
+    VersionRules::new(Some(version), Some(version)).unwrap()
 }
 
-fn patched_spec(backup: &Backup, patch: &str) -> Backup {
+fn patched_spec(backup: &BackupSpec, patch: &str) -> BackupSpec {
     let mut value = backup.value.clone();
-    apply_merge_patch(&mut value, yaml::documents(patch).unwrap().remove(0));
-    Backup::read(&value).unwrap()
+    apply_merge_patch(&mut value, yaml::parse_documents(patch).unwrap().remove(0));
+    BackupSpec::from_value(&value).unwrap()
 }
 
 /// Applies a JSON merge patch (RFC 7396): null removes a field, and lists are replaced.

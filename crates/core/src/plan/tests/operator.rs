@@ -1,30 +1,30 @@
 //! Tests of the findings about assumed versions and known operator bugs.
 
 use super::fixture::{PlanCase, rules};
-use crate::model::version::{Rules, Version};
+use crate::model::version::{Version, VersionRules};
 
 fn with_versions(case: PlanCase, operator: &str, cr: &str) -> PlanCase {
     let version = |text: &str| Some(Version::parse(text).unwrap());
-    case.with_subject(|subject| subject.rules = Rules::new(version(operator), version(cr)).unwrap())
+    case.with_subject(|subject| subject.rules = VersionRules::new(version(operator), version(cr)).unwrap())
 }
 
 #[test]
 fn reports_assumed_versions() {
     let version = |text: &str| Some(Version::parse(text).unwrap());
-    let with_rules = |rules: Rules| PlanCase::failover().with_subject(|subject| subject.rules = rules);
-    with_rules(Rules::new(None, None).unwrap()).assert_findings(
+    let with_rules = |rules: VersionRules| PlanCase::failover().with_subject(|subject| subject.rules = rules);
+    with_rules(VersionRules::new(None, None).unwrap()).assert_findings(
         "version-assumed",
         "warn: the operator's version is not known: the rules of 1.20.0 were used\n  hint: --operator-version VERSION",
     );
-    with_rules(Rules::new(None, version("1.19.0")).unwrap()).assert_findings(
+    with_rules(VersionRules::new(None, version("1.19.0")).unwrap()).assert_findings(
         "version-assumed",
         "note: assuming operator 1.19.0, because of `crVersion`\n  hint: --operator-version 1.19.0",
     );
-    with_rules(Rules::new(None, version("1.14.0")).unwrap()).assert_findings(
+    with_rules(VersionRules::new(None, version("1.14.0")).unwrap()).assert_findings(
         "version-assumed",
         "warn: assuming operator 1.14.0, because of `crVersion`: a newer one may delete no old backups and not start the binlog collector again\n  hint: --operator-version 1.14.0",
     );
-    with_rules(Rules::new(version("1.19.0"), None).unwrap())
+    with_rules(VersionRules::new(version("1.19.0"), None).unwrap())
         .assert_findings("version-assumed", "note: `crVersion` is not set: assuming 1.19.0, the operator's version");
     with_rules(rules("1.21.0")).assert_findings(
         "version-newer",
@@ -45,7 +45,7 @@ fn reports_bugs_of_old_operators_only_when_relevant() {
     for version in ["1.14.0", "1.15.0", "1.16.0", "1.17.0", "1.20.0"] {
         PlanCase::failover().with_operator(version).assert_findings("operator-fault", "");
     }
-    let case = PlanCase::failover().with_operator("1.13.0").with_subject(|subject| subject.has_namesake = true);
+    let case = PlanCase::failover().with_operator("1.13.0").with_subject(|subject| subject.has_name_clash = true);
     let message = "warn: operator 1.13.0 confuses clusters of one name: if it also runs the `cluster1` of another namespace, schedules disappear\n  hint: one operator for each namespace";
     assert!(case.findings("operator-fault").contains(message));
 }
@@ -68,9 +68,11 @@ fn reports_broken_combinations_of_operator_and_cr_version() {
     let rotation = || with_versions(PlanCase::rotate(None), "1.18.0", "1.14.0");
     rotation().assert_findings("operator-fault", &format!("warn: {stuck}"));
     let image = |tag: &str| Some(format!("registry.example:5000/percona-xtradb-cluster-operator:{tag}"));
-    rotation().with_subject(|subject| subject.bare.init_image = image("1.15.1")).assert_findings("operator-fault", "");
     rotation()
-        .with_subject(|subject| subject.bare.init_image = image("1.14.0"))
+        .with_subject(|subject| subject.without_overlay.init_image = image("1.15.1"))
+        .assert_findings("operator-fault", "");
+    rotation()
+        .with_subject(|subject| subject.without_overlay.init_image = image("1.14.0"))
         .assert_findings("operator-fault", &format!("warn: {stuck}"));
     with_versions(PlanCase::resume(), "1.18.0", "1.14.0")
         .assert_findings("operator-fault", &format!("refuse: {stuck}"));

@@ -20,8 +20,8 @@ fn reports_how_long_pitr_is_paused() {
 fn suggests_raising_a_short_binlog_expiry() {
     let assert_gap = |is_mysql_57: bool, days: Option<u64>, expected: &str| {
         let case = PlanCase::buffer().with_subject(|subject| {
-            subject.bare.is_mysql_57 = is_mysql_57;
-            subject.bare.binlog_expiry = BinlogExpiry::told(days.unwrap_or(0) * 86_400);
+            subject.without_overlay.is_mysql_57 = is_mysql_57;
+            subject.without_overlay.binlog_expiry = BinlogExpiry::from_user(days.unwrap_or(0) * 86_400);
         });
         case.assert_findings("pitr-gap", expected);
     };
@@ -91,7 +91,7 @@ fn refuses_binlogs_on_a_filesystem_that_the_base_has_already() {
 
 #[test]
 fn asks_whether_the_binlog_location_is_empty() {
-    let undeclared = |case: PlanCase| case.with_subject(|subject| subject.has_empty_binlog_place = false);
+    let undeclared = |case: PlanCase| case.with_subject(|subject| subject.is_binlog_location_empty = false);
     undeclared(PlanCase::failover()).assert_findings(
         "binlogs-not-declared-empty",
         "note: `b:9000/dr/prod/cluster1/binlogs` may already contain binlogs, which would be mistaken for this cluster's: set `binlogsEmpty: true` if it is empty\n  hint: leeward.yaml: {version: 1, clusters: {\"prod:pxc-a/cluster1\": {binlogsEmpty: true}}}",

@@ -4,7 +4,7 @@ use super::fixture::PlanCase;
 use crate::discovery::{Controller, Owner, Transform, TransformEffect};
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
-use crate::plan::Subject;
+use crate::plan::PlanSubject;
 
 /// Returns a failover of a cluster that a Flux Kustomization deploys. `change` adjusts that Kustomization.
 fn deployed_by_flux(change: impl FnOnce(&mut Owner)) -> PlanCase {
@@ -28,7 +28,7 @@ fn reports_a_secret_that_is_not_in_git() {
         "secret-declared",
         "note: assuming that Secret `b-keys` exists: no access to the cluster to check it",
     );
-    let produced = |subject: &mut Subject| subject.secrets.extend(["b-keys".to_owned()]);
+    let produced = |subject: &mut PlanSubject| subject.secrets.extend(["b-keys".to_owned()]);
     PlanCase::failover().with_subject(produced).assert_findings("secret-declared", "");
     PlanCase::listed().assert_findings(
         "secret-unknown",

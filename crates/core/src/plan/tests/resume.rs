@@ -2,7 +2,7 @@
 
 use super::fixture::PlanCase;
 use crate::model::incident::{Action, Stage};
-use crate::plan::Proof;
+use crate::plan::BackupProof;
 
 /// The command that proposes stage protect of the default failover again.
 const PROTECT_COMMAND: &str = "leeward propose --incident inc1 --cluster prod:pxc-a/cluster1";
@@ -59,8 +59,8 @@ fn trusts_a_recorded_backup_only_if_stage_resume_wrote_it() {
 
 #[test]
 fn checked_evidence_overrides_the_backup_that_the_user_names() {
-    let with_proof = |proof: Proof| PlanCase::resume().with_subject(|subject| subject.proof = proof.clone());
-    let verdict = with_proof(Proof::Verdict {
+    let with_proof = |proof: BackupProof| PlanCase::resume().with_subject(|subject| subject.proof = proof.clone());
+    let verdict = with_proof(BackupProof::Verdict {
         backup: "b1".to_owned(),
         storage: "minio-b-daily".to_owned(),
         at: "2026-11-22T11:00:00Z".to_owned(),
@@ -68,9 +68,10 @@ fn checked_evidence_overrides_the_backup_that_the_user_names() {
     let expected = "note: Backup `b1` succeeded on `minio-b-daily`, according to the verdict of 2026-11-22T11:00:00Z";
     verdict.assert_findings("backup-verified", expected);
     assert_eq!(verdict.plan().incident.unwrap().confirmed_backup.as_deref(), Some("b1"));
-    let seen = with_proof(Proof::Seen { backup: "b2".to_owned(), storage: "minio-b".to_owned() });
+    let seen = with_proof(BackupProof::Seen { backup: "b2".to_owned(), storage: "minio-b".to_owned() });
     seen.assert_findings("backup-verified", "note: Backup `b2` succeeded on `minio-b`, according to the cluster");
-    let refuted = with_proof(Proof::Refuted { fact: "Backup `manual-1` proves nothing: it is Failed".to_owned() });
+    let refuted =
+        with_proof(BackupProof::Refuted { message: "Backup `manual-1` proves nothing: it is Failed".to_owned() });
     refuted.assert_findings(
         "unconfirmed",
         "refuse: Backup `manual-1` proves nothing: it is Failed\n  \
@@ -92,7 +93,7 @@ fn a_planned_move_reports_its_binlog_assumption_and_continued_pruning() {
     let moved = PlanCase::failover().with_request(|request| request.action = Action::Move).merged().confirm_resume();
     let plan = moved.plan();
     assert!(!plan.is_refused(), "{:#?}", plan.findings);
-    assert_eq!(plan.desired.pitr_on(), Some("minio-b-binlogs"));
+    assert_eq!(plan.desired.active_pitr_storage(), Some("minio-b-binlogs"));
     moved.assert_findings(
         "binlogs-assumed",
         "note: assuming that a node still has all binlogs since that backup: one that was rebuilt since has only newer ones",

@@ -29,10 +29,10 @@ fn refuses_names_that_are_too_long_or_taken() {
 fn refuses_a_name_that_another_incident_used() {
     let incident = PlanCase::failover().plan().incident.unwrap();
     let moved = MovedSchedule {
-        was: "daily-inc1".to_owned(),
-        now: "daily-inc1-inc0".to_owned(),
-        storage_was: "minio-a".to_owned(),
-        retention_was: serde_json::Value::Null,
+        original_name: "daily-inc1".to_owned(),
+        new_name: "daily-inc1-inc0".to_owned(),
+        original_storage: "minio-a".to_owned(),
+        original_retention: serde_json::Value::Null,
     };
     let before = Incident { id: "inc0".to_owned(), schedules: vec![moved], ..incident };
     PlanCase::failover().with_subject(|subject| subject.history.push(before)).assert_findings(
@@ -56,7 +56,7 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
                 storage.clone_into(&mut subject.storage);
                 subject.history = case.subject.history;
                 subject.history.extend(plan.incident);
-                subject.bare.backup = plan.desired.clone();
+                subject.without_overlay.backup = plan.desired.clone();
                 subject.current.backup = plan.desired;
             })
         };
@@ -73,10 +73,10 @@ fn backups_that_leave_a_buffer_get_their_retention_back() {
         let moved = next.clone().with_request(|request| request.action = Action::Move).merged();
         let moved = moved.with_request(|request| request.stage = Stage::Resume);
         for case in [&next, &second, &moved] {
-            assert_eq!(case.plan().desired.schedules[0].keeps(), expected, "{fields}");
+            assert_eq!(case.plan().desired.schedules[0].retention(), expected, "{fields}");
         }
         let overridden = next.with_request(|request| request.retention = Some(3));
-        assert_eq!(overridden.plan().desired.schedules[0].keeps().0, Some(3));
+        assert_eq!(overridden.plan().desired.schedules[0].retention().0, Some(3));
     }
 }
 
@@ -169,7 +169,7 @@ fn explains_version_dependent_retention_settings() {
     );
     kept.with_subject(|subject| {
         let cr = crate::model::version::Version::parse("1.17.0").unwrap();
-        subject.rules = crate::model::version::Rules::new(Some(subject.rules.operator), Some(cr)).unwrap();
+        subject.rules = crate::model::version::VersionRules::new(Some(subject.rules.operator), Some(cr)).unwrap();
     })
     .assert_findings(
         "retention-meaning",

@@ -10,8 +10,8 @@ fn with_similar_cluster(patch: &str) -> PlanCase {
         .with_other_cluster("pxc-production-1b", patch)
 }
 
-fn rename(subject: &mut crate::plan::Subject, name: &str) {
-    name.clone_into(&mut subject.bare.id.name);
+fn rename(subject: &mut crate::plan::PlanSubject, name: &str) {
+    name.clone_into(&mut subject.without_overlay.id.name);
     name.clone_into(&mut subject.current.id.name);
 }
 
@@ -53,11 +53,11 @@ fn a_collision_is_a_warning_across_roots_and_impossible_across_namespaces() {
 fn adds_the_namespace_to_the_location_if_cluster_names_clash() {
     let bucket = |case: &PlanCase| {
         let desired = case.plan().desired;
-        let storage = |name: &str| desired.storages[name].text("bucket").unwrap().to_owned();
+        let storage = |name: &str| desired.storages[name].string_field("bucket").unwrap().to_owned();
         [storage("minio-b"), storage("minio-b-binlogs")]
     };
     assert_eq!(bucket(&PlanCase::failover()), ["dr/prod/cluster1", "dr/prod/cluster1/binlogs"]);
-    let shared = PlanCase::failover().with_subject(|subject| subject.has_namesake = true);
+    let shared = PlanCase::failover().with_subject(|subject| subject.has_name_clash = true);
     assert_eq!(bucket(&shared), ["dr/prod/pxc-a/cluster1", "dr/prod/pxc-a/cluster1/binlogs"]);
 }
 

@@ -3,12 +3,12 @@
 use super::fixture::PlanCase;
 use crate::model::finding::Level;
 use crate::model::incident::Stage;
-use crate::plan::{Instance, check_instances};
+use crate::plan::{ClusterInstance, check_instances};
 
 #[test]
 fn two_sites_may_leave_a_shared_location_but_not_enter_it() {
     let plan = PlanCase::failover().plan();
-    let sites = ["eu", "us"].map(|site| Instance {
+    let sites = ["eu", "us"].map(|site| ClusterInstance {
         description: site.to_owned(),
         backup: plan.cluster.backup.clone(),
         is_template: false,

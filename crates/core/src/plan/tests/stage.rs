@@ -3,9 +3,9 @@
 use serde_json::json;
 
 use super::fixture::PlanCase;
-use crate::model::backup::Backup;
+use crate::model::backup::BackupSpec;
 use crate::model::incident::Stage;
-use crate::plan::Scope;
+use crate::plan::StorageScope;
 
 #[test]
 fn accepts_the_default_failover() {
@@ -33,7 +33,8 @@ fn refuses_a_storage_that_is_not_there_or_not_in_use() {
 fn refuses_to_leave_binlogs_on_the_failed_endpoint() {
     let entry = "{type: s3, s3: {bucket: binlogs, endpointUrl: 'https://a:9000', credentialsSecret: a-keys}}";
     let base = format!("{{storages: {{minio-a-binlogs: {entry}}}, pitr: {{storageName: minio-a-binlogs}}}}");
-    let case = PlanCase::failover().patch_manifest(&base).with_request(|request| request.scope = Scope::OnlyStorage);
+    let case =
+        PlanCase::failover().patch_manifest(&base).with_request(|request| request.scope = StorageScope::OnlyStorage);
     case.assert_findings(
         "pitr-left-behind",
         "refuse: point-in-time recovery would stay on `minio-a-binlogs`, on the failed endpoint, and stop every backup\n  hint: leave out --only-storage",
@@ -155,7 +156,7 @@ fn warns_if_the_failed_storage_was_changed_or_removed() {
 #[test]
 fn refuses_an_invalid_backup_spec() {
     let mut case = PlanCase::failover();
-    case.subject.bare.backup.value["schedule"] = serde_json::json!("none");
+    case.subject.without_overlay.backup.value["schedule"] = serde_json::json!("none");
     case.assert_findings("backup-block", "refuse: `schedule` of the backup block is not a list");
 }
 
@@ -200,7 +201,7 @@ fn refuses_to_rotate_the_same_content_twice_in_one_incident() {
     );
     let next = case.with_request(|request| request.incident = crate::model::name::IncidentId::parse("inc1-2").unwrap());
     let next = next.with_subject(|subject| {
-        subject.bare = subject.current.clone();
+        subject.without_overlay = subject.current.clone();
         subject.history.extend(subject.incident_in_base.take());
     });
     let plan = next.plan();
@@ -230,11 +231,11 @@ fn records_and_preserves_the_key_expiry_date() {
 #[test]
 fn warns_about_a_schedule_added_on_the_failed_storage() {
     let case = PlanCase::resume().merged().with_subject(|subject| {
-        for backup in [&mut subject.bare.backup, &mut subject.current.backup] {
+        for backup in [&mut subject.without_overlay.backup, &mut subject.current.backup] {
             let mut spec = backup.value.clone();
             let added = json!({"name": "added", "schedule": "7 7 * * 0", "storageName": "minio-a"});
             spec["schedule"].as_array_mut().unwrap().push(added);
-            *backup = Backup::read(&spec).unwrap();
+            *backup = BackupSpec::from_value(&spec).unwrap();
         }
     });
 

@@ -2,7 +2,7 @@
 
 use super::fixture::{PlanCase, rules};
 use crate::model::target::Target;
-use crate::plan::{LeftStorage, Returned, Scope};
+use crate::plan::{PriorStorageFailure, StorageRecovery, StorageScope};
 
 #[test]
 fn refuses_a_listed_storage_without_a_bucket() {
@@ -75,7 +75,7 @@ fn refuses_fields_that_the_operator_drops() {
         "refuse: `caBundle` of storage `minio-b` has no effect: operator 1.18.0 ignores it\n  hint: verifyTLS: false until the operator is 1.19",
     );
     PlanCase::failover().with_target("minio-b", ca).with_operator("1.19.0").assert_findings("ca-dropped", "");
-    let older_cr_version = |subject: &mut crate::plan::Subject| subject.rules.cr = rules("1.18.0").cr;
+    let older_cr_version = |subject: &mut crate::plan::PlanSubject| subject.rules.cr = rules("1.18.0").cr;
     PlanCase::failover().with_target("minio-b", ca).with_subject(older_cr_version).assert_findings(
         "ca-dropped",
         "refuse: `caBundle` of storage `minio-b` has no effect: crVersion 1.18.0 ignores it\n  hint: verifyTLS: false until crVersion is 1.19",
@@ -180,12 +180,12 @@ fn warns_about_an_already_shared_location() {
 fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
     let mut case = PlanCase::listed().patch_manifest("pitr: {enabled: false}");
     let mut second = case.subject.clone();
-    second.bare = case.copy_cluster(
+    second.without_overlay = case.copy_cluster(
         "cluster2",
         "{storages: {archive: {s3: {bucket: archive}}}, schedule: [{name: daily, schedule: 5 5 * * \
         *, storageName: minio-a}]}",
     );
-    second.current = second.bare.clone();
+    second.current = second.without_overlay.clone();
     case.more_subjects.push(second);
     case.assert_findings(
         "place-shared",
@@ -197,39 +197,43 @@ fn refuses_a_listed_storage_that_two_planned_clusters_would_share() {
 fn coinciding_schedules_get_separate_locations_on_a_listed_storage() {
     let coinciding = "schedule: [{name: daily, schedule: 0 0 * * *, storageName: minio-a}, {name: monthly, \
         schedule: 0 0 1 * *, storageName: archive}]";
-    let case = PlanCase::listed().patch_manifest(coinciding).with_request(|request| request.scope = Scope::Endpoint);
+    let case =
+        PlanCase::listed().patch_manifest(coinciding).with_request(|request| request.scope = StorageScope::Endpoint);
     case.assert_findings("place-shared", "");
     assert_eq!(case.plan().desired.schedules[0].storage, "archive-daily");
 }
 
 /// Returns a storage on the default target's endpoint that failed in another incident.
-fn failed_target(bucket: Option<&str>, returned: Returned) -> LeftStorage {
+fn failed_target(bucket: Option<&str>, returned: StorageRecovery) -> PriorStorageFailure {
     let bucket = bucket.map(str::to_owned);
-    LeftStorage { endpoint: "b:9000".to_owned(), bucket, incident: "b-1120".to_owned(), returned }
+    PriorStorageFailure { endpoint: "b:9000".to_owned(), bucket, incident: "b-1120".to_owned(), recovery: returned }
 }
 
 #[test]
 fn refuses_a_previously_failed_target_until_a_backup_succeeds_there() {
-    let with_failure = |failed: LeftStorage| PlanCase::failover().with_subject(|subject| subject.left = vec![failed]);
+    let with_failure = |failed: PriorStorageFailure| {
+        PlanCase::failover().with_subject(|subject| subject.failed_storages = vec![failed])
+    };
     let refusal = "refuse: `b:9000/dr/prod/cluster1` failed in incident `b-1120`, and no successful backup there is known since\n  hint: --confirmed-backup NAME";
     for bucket in [Some("dr"), None] {
-        with_failure(failed_target(bucket, Returned::Unproven)).assert_findings("target-failed-before", refusal);
+        with_failure(failed_target(bucket, StorageRecovery::Unproven)).assert_findings("target-failed-before", refusal);
     }
-    let other_bucket = with_failure(failed_target(Some("other"), Returned::Unproven));
+    let other_bucket = with_failure(failed_target(Some("other"), StorageRecovery::Unproven));
     other_bucket.assert_findings("target-failed-before", "");
     other_bucket.assert_findings(
         "target-endpoint-failed-before",
         "warn: `minio-b` is on `b:9000`, where another bucket failed in incident `b-1120`: this one may not work either",
     );
-    let same_endpoint = LeftStorage { endpoint: "a:9000".to_owned(), ..failed_target(None, Returned::Unproven) };
+    let same_endpoint =
+        PriorStorageFailure { endpoint: "a:9000".to_owned(), ..failed_target(None, StorageRecovery::Unproven) };
     PlanCase::rotate(Some("new"))
-        .with_subject(|subject| subject.left = vec![same_endpoint])
+        .with_subject(|subject| subject.failed_storages = vec![same_endpoint])
         .assert_findings("target-failed-before", "");
-    with_failure(failed_target(Some("dr"), Returned::Claimed("x".to_owned()))).assert_findings(
+    with_failure(failed_target(Some("dr"), StorageRecovery::Claimed("x".to_owned()))).assert_findings(
         "target-return-not-checked",
         "warn: `b:9000/dr/prod/cluster1` failed in incident `b-1120`: whether Backup `x` succeeded there since was not checked",
     );
-    with_failure(failed_target(Some("dr"), Returned::Seen("x".to_owned()))).assert_findings(
+    with_failure(failed_target(Some("dr"), StorageRecovery::Seen("x".to_owned()))).assert_findings(
         "target-returned",
         "note: `b:9000/dr/prod/cluster1` failed in incident `b-1120` and works again: Backup `x` succeeded there",
     );

@@ -70,7 +70,7 @@ fn refuses_clusters_that_fit_alone_and_not_together() {
     let mut case = PlanCase::buffer().with_target("nas", "{type: filesystem, size: 10Gi, quota: 50Gi}");
     case.assert_findings("buffer-capacity", "");
     let mut second = case.subject.clone();
-    second.bare = case.copy_cluster("cluster2", "{}");
+    second.without_overlay = case.copy_cluster("cluster2", "{}");
     case.more_subjects.push(second);
     case.assert_findings(
         "buffer-capacity",

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::model::object::ObjectId;
-use crate::preview::schema::Schema;
+use crate::preview::schema::KindSchema;
 
 /// Default fields, keyed by `group/Kind` and then by the JSON pointer of their parent.
 type DefaultsTable = BTreeMap<String, BTreeMap<String, Value>>;
@@ -40,9 +40,8 @@ pub(crate) static TABLES: LazyLock<BuiltinTables> =
     LazyLock::new(|| serde_yaml::from_str(include_str!("builtin.yaml")).expect("the tables are YAML"));
 
 /// Applies the defaults of the schema, and then those that are only in the API server's code.
-// RENAME: apply_defaults
-pub(crate) fn defaulted(id: &ObjectId, schema: &Schema, value: &mut Value) {
-    schema.defaulted(value);
+pub(crate) fn apply_defaults(id: &ObjectId, schema: &KindSchema, value: &mut Value) {
+    schema.apply_defaults(value);
     insert_from_table(&TABLES.defaults, id, value);
     match (id.group.as_str(), id.kind.as_str()) {
         ("apps", "Deployment") if value["spec"]["strategy"]["type"] == "RollingUpdate" => {
@@ -54,17 +53,16 @@ pub(crate) fn defaulted(id: &ObjectId, schema: &Schema, value: &mut Value) {
         }
         _ => {}
     }
-    if let Some(pod) = template(id).and_then(|pointer| value.pointer_mut(&format!("{pointer}/spec"))) {
+    if let Some(pod) = pod_template_pointer(id).and_then(|pointer| value.pointer_mut(&format!("{pointer}/spec"))) {
         insert_missing(Some(&mut *pod), &TABLES.pod);
         insert_into_containers(pod, &TABLES.container);
     }
 }
 
 /// Adds the empty structs that appear when a Go program decodes an object and encodes it again.
-// RENAME: add_empty_structs
-pub(crate) fn written(id: &ObjectId, value: &mut Value) {
+pub(crate) fn add_empty_structs(id: &ObjectId, value: &mut Value) {
     insert_from_table(&TABLES.empty_structs, id, value);
-    let Some(pointer) = template(id) else { return };
+    let Some(pointer) = pod_template_pointer(id) else { return };
     insert_missing(value.pointer_mut(pointer), &json!({"metadata": {}}));
     if let Some(pod) = value.pointer_mut(&format!("{pointer}/spec")) {
         insert_into_containers(pod, &json!({"resources": {}}));
@@ -72,19 +70,17 @@ pub(crate) fn written(id: &ObjectId, value: &mut Value) {
 }
 
 /// Returns `group/Kind`.
-// RENAME: table_key
-pub(crate) fn kind(id: &ObjectId) -> String {
+pub(crate) fn table_key(id: &ObjectId) -> String {
     format!("{}/{}", id.group, id.kind)
 }
 
 /// Returns the JSON pointer to the pod template, if the kind has one.
-// RENAME: pod_template_pointer
-pub(crate) fn template(id: &ObjectId) -> Option<&'static str> {
-    TABLES.templates.get(&kind(id)).map(String::as_str)
+pub(crate) fn pod_template_pointer(id: &ObjectId) -> Option<&'static str> {
+    TABLES.templates.get(&table_key(id)).map(String::as_str)
 }
 
 fn insert_from_table(table: &DefaultsTable, id: &ObjectId, value: &mut Value) {
-    for (pointer, fields) in table.get(&kind(id)).into_iter().flatten() {
+    for (pointer, fields) in table.get(&table_key(id)).into_iter().flatten() {
         insert_missing(value.pointer_mut(pointer), fields);
     }
 }
@@ -114,7 +110,7 @@ mod tests {
     use crate::model::object::Object;
 
     fn with_defaults(mut value: Value) -> Value {
-        defaulted(&Object::new(value.clone()).id, &Schema::unknown(), &mut value);
+        apply_defaults(&Object::new(value.clone()).id, &KindSchema::unknown(), &mut value);
         value
     }
 
@@ -157,7 +153,7 @@ mod tests {
     fn a_go_program_writes_empty_structs() {
         let mut job = json!({"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": "x"},
             "spec": {"jobTemplate": {"spec": {"template": {"spec": {"containers": [{"name": "a"}]}}}}}});
-        written(&Object::new(job.clone()).id, &mut job);
+        add_empty_structs(&Object::new(job.clone()).id, &mut job);
         let template = json!({"metadata": {}, "spec": {"containers": [{"name": "a", "resources": {}}]}});
         assert_eq!(job["spec"]["jobTemplate"], json!({"metadata": {}, "spec": {"template": template}}));
     }

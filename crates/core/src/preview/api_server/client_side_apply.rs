@@ -7,15 +7,14 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::managed_fields::{PathElement, item_step};
-use super::server_side_apply::lists;
-use crate::preview::schema::{ListMerge, Node};
+use super::managed_fields::{PathElement, item_key};
+use super::server_side_apply::merge_lists;
+use crate::preview::schema::{ListMerge, SchemaNode};
 
 /// Returns the object after applying `sent`.
 ///
 /// `last` is the last applied manifest, or null if unknown. `node` is the schema, given for built-in kinds only.
-// RENAME: three_way_merge
-pub(crate) fn three_way(last: &Value, sent: &Value, live: &Value, node: Option<&Node>) -> Value {
+pub(crate) fn three_way_merge(last: &Value, sent: &Value, live: &Value, node: Option<&SchemaNode>) -> Value {
     match (sent, live, node) {
         (Value::Object(sent), Value::Object(live), _) => {
             let mut merged = live.clone();
@@ -26,12 +25,12 @@ pub(crate) fn three_way(last: &Value, sent: &Value, live: &Value, node: Option<&
             for (key, value) in sent.iter().filter(|(_, value)| !value.is_null()) {
                 let last = last.get(key).unwrap_or(&Value::Null);
                 let child = node.map(|node| node.field(key));
-                let new = live.get(key).map_or_else(|| value.clone(), |live| three_way(last, value, live, child));
+                let new = live.get(key).map_or_else(|| value.clone(), |live| three_way_merge(last, value, live, child));
                 merged.insert(key.clone(), new);
             }
             Value::Object(merged)
         }
-        (Value::Array(sent), Value::Array(live), Some(node)) if node.client != ListMerge::Atomic => {
+        (Value::Array(sent), Value::Array(live), Some(node)) if node.client_merge != ListMerge::Atomic => {
             Value::Array(merge_items(last, sent, live, node))
         }
         _ => sent.clone(),
@@ -39,25 +38,25 @@ pub(crate) fn three_way(last: &Value, sent: &Value, live: &Value, node: Option<&
 }
 
 /// Merges lists by key, and removes the items that were sent last time but not now.
-fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &Node) -> Vec<Value> {
-    let merge = &node.client;
+fn merge_items(last: &Value, sent: &[Value], live: &[Value], node: &SchemaNode) -> Vec<Value> {
+    let merge = &node.client_merge;
     let last = last.as_array().map(Vec::as_slice).unwrap_or_default();
     let in_last = index_by_key(last, merge);
     let in_sent = index_by_key(sent, merge);
     let is_dropped = |item: &Value| {
-        let key = item_step(item, merge);
+        let key = item_key(item, merge);
         in_last.contains_key(&key) && !in_sent.contains_key(&key)
     };
     let remaining: Vec<Value> = live.iter().filter(|item| !is_dropped(item)).cloned().collect();
-    lists(&remaining, sent, merge, |live, sent| {
-        let last = in_last.get(&item_step(sent, merge)).copied().unwrap_or(&Value::Null);
-        three_way(last, sent, live, Some(node.element()))
+    merge_lists(&remaining, sent, merge, |live, sent| {
+        let last = in_last.get(&item_key(sent, merge)).copied().unwrap_or(&Value::Null);
+        three_way_merge(last, sent, live, Some(node.element()))
     })
 }
 
 /// Indexes list items by merge key. Among duplicates, the first wins.
 fn index_by_key<'a>(list: &'a [Value], merge: &ListMerge) -> BTreeMap<Option<PathElement>, &'a Value> {
-    list.iter().rev().map(|item| (item_step(item, merge), item)).collect()
+    list.iter().rev().map(|item| (item_key(item, merge), item)).collect()
 }
 
 #[cfg(test)]
@@ -70,7 +69,7 @@ mod tests {
         let last = json!({"s": {"a": 1, "b": 2}});
         let sent = json!({"s": {"b": 3}});
         let live = json!({"s": {"a": 1, "b": 2, "c": 9}, "t": [1]});
-        let merge_with = |last| three_way(last, &sent, &live, None);
+        let merge_with = |last| three_way_merge(last, &sent, &live, None);
         assert_eq!(merge_with(&last), json!({"s": {"b": 3, "c": 9}, "t": [1]}));
         assert_eq!(merge_with(&Value::Null), json!({"s": {"a": 1, "b": 3, "c": 9}, "t": [1]}));
     }
@@ -79,7 +78,7 @@ mod tests {
     fn a_list_is_replaced_and_a_null_removes() {
         let sent = json!({"l": [1], "n": null});
         let live = json!({"l": [1, 2], "n": 5});
-        assert_eq!(three_way(&Value::Null, &sent, &live, None), json!({"l": [1]}));
+        assert_eq!(three_way_merge(&Value::Null, &sent, &live, None), json!({"l": [1]}));
     }
 
     #[test]
@@ -87,8 +86,8 @@ mod tests {
         let last = json!({"metadata": {"finalizers": ["a", "b"]}});
         let sent = json!({"metadata": {"finalizers": ["b"]}});
         let live = json!({"metadata": {"finalizers": ["a", "b", "other"]}});
-        let schema = crate::preview::schema::Schema::unknown();
-        let merged = three_way(&last, &sent, &live, Some(&schema.root));
+        let schema = crate::preview::schema::KindSchema::unknown();
+        let merged = three_way_merge(&last, &sent, &live, Some(&schema.root));
         assert_eq!(merged, json!({"metadata": {"finalizers": ["b", "other"]}}));
     }
 }

@@ -7,25 +7,24 @@
 use serde_json::Value;
 
 use crate::model::finding::Finding;
-use crate::model::live::{Live, Reason};
+use crate::model::live::{ErrorReason, LiveData};
 use crate::model::object::ObjectId;
 use crate::preview::context::RootContext;
 use crate::preview::diff::differences;
 use crate::preview::diff::field_path::FieldPath;
-use crate::preview::diff::normalize::comparable;
+use crate::preview::diff::normalize::normalized;
 use crate::preview::identity::is_same;
 use crate::preview::object::prediction::{ApplyInput, Prediction};
 use crate::preview::phrases::{RESPONSE_DIFFERS, RESPONSE_WINS};
-use crate::preview::schema::Schema;
-use crate::preview::{ApplyMethod, Basis, Change, ObjectPreview};
+use crate::preview::schema::KindSchema;
+use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectPreview};
 
 const MAX_LISTED_PATHS: usize = 5;
 
 /// Corrects the prediction for an existing object, if a dry run was made.
-// RENAME: verify_update
-pub(crate) fn hold_against(
+pub(crate) fn verify_update(
     input: &ApplyInput<'_>,
-    live: &Live,
+    live: &LiveData,
     prediction: &mut Prediction,
     preview: &mut ObjectPreview,
 ) {
@@ -36,21 +35,26 @@ pub(crate) fn hold_against(
     }
     let Some(expected) = &prediction.dry_run else { return };
     preview.basis = Basis::ServerVerified;
-    let differing = differences(&comparable(expected), &comparable(response), &input.schema.root);
+    let differing = differences(&normalized(expected), &normalized(response), &input.schema.root);
     correct_prediction(differing, &mut prediction.value, preview);
 }
 
 /// Corrects the predicted `value` of a new object, if a dry run was made.
-// RENAME: verify_creation
-pub(crate) fn hold_new(id: &ObjectId, value: &mut Value, schema: &Schema, live: &Live, preview: &mut ObjectPreview) {
+pub(crate) fn verify_creation(
+    id: &ObjectId,
+    value: &mut Value,
+    schema: &KindSchema,
+    live: &LiveData,
+    preview: &mut ObjectPreview,
+) {
     let Some(response) = find_response(id, live, preview) else { return };
     preview.basis = Basis::ServerVerified;
-    let differing = differences(&comparable(value), &comparable(response), &schema.root);
+    let differing = differences(&normalized(value), &normalized(response), &schema.root);
     correct_prediction(differing, value, preview);
 }
 
 /// Returns the response to the object's dry run. If the dry run failed, records the error in `preview`.
-fn find_response<'a>(id: &ObjectId, live: &'a Live, preview: &mut ObjectPreview) -> Option<&'a Value> {
+fn find_response<'a>(id: &ObjectId, live: &'a LiveData, preview: &mut ObjectPreview) -> Option<&'a Value> {
     let by_key = || live.dry_runs.iter().find(|(other, _)| is_same(other, id)).map(|(_, response)| response);
     match live.dry_runs.get(id).or_else(by_key)? {
         Ok(response) => Some(response),
@@ -65,28 +69,26 @@ fn find_response<'a>(id: &ObjectId, live: &'a Live, preview: &mut ObjectPreview)
 ///
 /// A dry run is a server-side apply. A client-side apply can remove more, such as the old entry of a renumbered port,
 /// and so succeed where the dry run fails.
-// RENAME: is_representative
-pub(crate) fn is_about(input: &ApplyInput<'_>, prediction: &Prediction) -> bool {
+pub(crate) fn is_representative(input: &ApplyInput<'_>, prediction: &Prediction) -> bool {
     let matches_prediction = |expected: &Value| {
-        differences(&comparable(expected), &comparable(&prediction.value), &input.schema.root).is_empty()
+        differences(&normalized(expected), &normalized(&prediction.value), &input.schema.root).is_empty()
     };
     input.controller.method != ApplyMethod::ArgoCd || prediction.dry_run.as_ref().is_some_and(matches_prediction)
 }
 
 /// Returns the message of a rejected dry run, if the real apply will be rejected too.
-// RENAME: rejection_message
-pub(crate) fn refusal(id: &ObjectId, preview: &ObjectPreview, context: &RootContext<'_>) -> Option<String> {
-    let error = preview.trouble.as_ref().filter(|error| error.reason == Reason::Rejected)?;
+pub(crate) fn rejection_message(id: &ObjectId, preview: &ObjectPreview, context: &RootContext<'_>) -> Option<String> {
+    let error = preview.trouble.as_ref().filter(|error| error.reason == ErrorReason::Rejected)?;
     // Both phrases are the API server's. It has no status reason for either case.
-    let is_dry_run_only = error.fact.contains("does not support dry run");
+    let is_dry_run_only = error.message.contains("does not support dry run");
     let is_server_side_only =
-        context.controller.method == ApplyMethod::ArgoCd && error.fact.contains("not declared in schema");
+        context.controller.method == ApplyMethod::ArgoCd && error.message.contains("not declared in schema");
     let affects_apply = !is_dry_run_only && !is_server_side_only && !context.creates_prerequisite(id);
-    affects_apply.then(|| error.fact.clone())
+    affects_apply.then(|| error.message.clone())
 }
 
 /// Writes the server's values into the predicted `value`, and warns about the difference.
-fn correct_prediction(differing: Vec<Change>, value: &mut Value, preview: &mut ObjectPreview) {
+fn correct_prediction(differing: Vec<FieldChange>, value: &mut Value, preview: &mut ObjectPreview) {
     if differing.is_empty() {
         return;
     }
@@ -110,10 +112,12 @@ fn correct_prediction(differing: Vec<Change>, value: &mut Value, preview: &mut O
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::model::live::{Absence, Reading, Reason, Trouble};
+    use crate::model::live::{Absence, ErrorReason, ReadResult, RequestError};
     use crate::model::object::Object;
-    use crate::preview::fixtures::{METHODS, applied, cluster, live, options, owner, previewed, root};
-    use crate::preview::{Action, ApplyMethod};
+    use crate::preview::fixtures::{
+        METHODS, applied, changed_root, cluster, default_options, live_state, owner, run_preview,
+    };
+    use crate::preview::{ApplyMethod, ObjectAction};
 
     /// Rejects the dry run of `after[0]`, and returns its action, number of effective changes and finding IDs.
     fn refused(
@@ -121,18 +125,23 @@ mod tests {
         before: Option<&Value>,
         after: &[&Value],
         why: &str,
-    ) -> (Action, usize, Vec<&'static str>) {
+    ) -> (ObjectAction, usize, Vec<&'static str>) {
         let mut live =
-            live(&before.map(|before| applied(before, method)).into_iter().collect::<Vec<_>>(), owner(method));
+            live_state(&before.map(|before| applied(before, method)).into_iter().collect::<Vec<_>>(), owner(method));
         let id = Object::new(after[0].clone()).id;
         if before.is_none() {
-            live.objects.insert(id.clone(), Reading::Absent(Absence::Object));
+            live.objects.insert(id.clone(), ReadResult::Absent(Absence::Object));
         }
         for other in &after[1..] {
-            live.objects.insert(Object::new((*other).clone()).id, Reading::Absent(Absence::Object));
+            live.objects.insert(Object::new((*other).clone()).id, ReadResult::Absent(Absence::Object));
         }
-        live.dry_runs.insert(id, Err(Trouble::new(Reason::Rejected, why)));
-        let preview = previewed(&root(&before.into_iter().collect::<Vec<_>>(), after), &live, method, &options());
+        live.dry_runs.insert(id, Err(RequestError::new(ErrorReason::Rejected, why)));
+        let preview = run_preview(
+            &changed_root(&before.into_iter().collect::<Vec<_>>(), after),
+            &live,
+            method,
+            &default_options(),
+        );
         let object = &preview.objects[0];
         (object.action, object.effective.len(), object.findings.iter().map(|finding| finding.id).collect())
     }
@@ -142,8 +151,8 @@ mod tests {
         let before = cluster(3, &json!({}));
         let after = cluster(5, &json!({}));
         let why = "a webhook rejects the object: size";
-        let changed = (Action::Unchanged, 0, vec!["dry-run-refused", "intended-vanishes"]);
-        let created = (Action::Unchanged, 0, vec!["dry-run-refused"]);
+        let changed = (ObjectAction::Unchanged, 0, vec!["dry-run-refused", "intended-vanishes"]);
+        let created = (ObjectAction::Unchanged, 0, vec!["dry-run-refused"]);
         for method in METHODS {
             assert_eq!(refused(method, Some(&before), &[&after], why), changed, "{method:?}");
             assert_eq!(refused(method, None, &[&after], why), created, "{method:?}");
@@ -159,8 +168,8 @@ mod tests {
         let before = service(3306);
         let after = service(3307);
         let why = "`Service` is invalid: spec.ports[1].name: Duplicate value";
-        assert_eq!(refused(ApplyMethod::ArgoCd, Some(&before), &[&after], why).0, Action::Change);
-        assert_eq!(refused(ApplyMethod::Flux, Some(&before), &[&after], why).0, Action::Unchanged);
+        assert_eq!(refused(ApplyMethod::ArgoCd, Some(&before), &[&after], why).0, ObjectAction::Change);
+        assert_eq!(refused(ApplyMethod::Flux, Some(&before), &[&after], why).0, ObjectAction::Unchanged);
     }
 
     #[test]
@@ -169,9 +178,9 @@ mod tests {
         let after = cluster(5, &json!({}));
         let why = "namespace `pxc` does not exist";
         for method in METHODS {
-            assert_eq!(refused(method, None, &[&after, &namespace], why).0, Action::Create, "{method:?}");
+            assert_eq!(refused(method, None, &[&after, &namespace], why).0, ObjectAction::Create, "{method:?}");
             let unsupported = "a webhook rejects the object: webhook does not support dry run";
-            assert_eq!(refused(method, None, &[&after], unsupported).0, Action::Create, "{method:?}");
+            assert_eq!(refused(method, None, &[&after], unsupported).0, ObjectAction::Create, "{method:?}");
         }
     }
 }

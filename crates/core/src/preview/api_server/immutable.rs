@@ -6,23 +6,22 @@ use serde_json::Value;
 use super::builtin;
 use super::builtin::{FieldLists, TABLES};
 use crate::model::object::ObjectId;
-use crate::preview::Change;
+use crate::preview::FieldChange;
 use crate::preview::diff::differences;
-use crate::preview::diff::field_path::within;
-use crate::preview::diff::normalize::comparable;
-use crate::preview::schema::Schema;
+use crate::preview::diff::field_path::is_within;
+use crate::preview::diff::normalize::normalized;
+use crate::preview::schema::KindSchema;
 
 /// Returns the paths of the changes that the API server refuses.
-// RENAME: changed_fields
-pub(crate) fn refused(id: &ObjectId, live: &Value, predicted: &Value, schema: &Schema) -> Vec<String> {
-    let changes = differences(&comparable(live), &comparable(predicted), &schema.root);
+pub(crate) fn changed_fields(id: &ObjectId, live: &Value, predicted: &Value, schema: &KindSchema) -> Vec<String> {
+    let changes = differences(&normalized(live), &normalized(predicted), &schema.root);
     changes.into_iter().filter(|change| is_refused(id, live, change)).map(|change| change.path).collect()
 }
 
-fn is_refused(id: &ObjectId, live: &Value, change: &Change) -> bool {
-    let kind = builtin::kind(id);
+fn is_refused(id: &ObjectId, live: &Value, change: &FieldChange) -> bool {
+    let kind = builtin::table_key(id);
     let is_listed_in =
-        |lists: &FieldLists| lists.get(&kind).into_iter().flatten().any(|outer| within(&change.pointer, outer));
+        |lists: &FieldLists| lists.get(&kind).into_iter().flatten().any(|outer| is_within(&change.pointer, outer));
     (kind == "/PersistentVolumeClaim" && is_claim_change_refused(live, change))
         || (is_listed_in(&TABLES.immutable) && !is_listed_in(&TABLES.mutable))
         || (is_listed_in(&TABLES.frozen) && live.get("immutable") == Some(&Value::Bool(true)))
@@ -31,9 +30,9 @@ fn is_refused(id: &ObjectId, live: &Value, change: &Change) -> bool {
 
 /// The spec of a PVC is immutable, except that a bound claim may grow or change its volume attributes class,
 /// and a claim without a storage class may get one.
-fn is_claim_change_refused(live: &Value, change: &Change) -> bool {
+fn is_claim_change_refused(live: &Value, change: &FieldChange) -> bool {
     let is_bound = live.pointer("/status/phase").and_then(Value::as_str) == Some("Bound");
-    let is_size = within(&change.pointer, "/spec/resources/requests");
+    let is_size = is_within(&change.pointer, "/spec/resources/requests");
     let annotation = "/metadata/annotations/volume.beta.kubernetes.io~1storage-class";
     let sets_first_class = change.pointer == "/spec/storageClassName"
         && change.before.is_none()
@@ -41,12 +40,12 @@ fn is_claim_change_refused(live: &Value, change: &Change) -> bool {
     if sets_first_class {
         return false;
     }
-    let may_change = is_size || within(&change.pointer, "/spec/volumeAttributesClassName");
-    within(&change.pointer, "/spec") && (!may_change || !is_bound || (is_size && shrinks(change)))
+    let may_change = is_size || is_within(&change.pointer, "/spec/volumeAttributesClassName");
+    is_within(&change.pointer, "/spec") && (!may_change || !is_bound || (is_size && shrinks(change)))
 }
 
 /// Returns whether a size gets smaller.
-fn shrinks(change: &Change) -> bool {
+fn shrinks(change: &FieldChange) -> bool {
     let bytes = |value: &Option<Value>| {
         let text = value.as_ref()?.as_str()?;
         crate::model::quantity::Quantity::parse(text).ok().map(|quantity| quantity.bytes())
@@ -69,7 +68,7 @@ mod tests {
     fn a_bound_claim_may_grow_and_nothing_else() {
         let live = claim("1Gi", "fast", "Bound");
         let id = Object::new(live.clone()).id;
-        let refused_fields = |live: &Value, new: &Value| refused(&id, live, new, &Schema::unknown());
+        let refused_fields = |live: &Value, new: &Value| changed_fields(&id, live, new, &KindSchema::unknown());
         assert_eq!(refused_fields(&live, &claim("2Gi", "fast", "Bound")), [""; 0]);
         assert_eq!(refused_fields(&live, &claim("500Mi", "fast", "Bound")), ["spec.resources.requests.storage"]);
         assert_eq!(refused_fields(&live, &claim("1Gi", "slow", "Bound")), ["spec.storageClassName"]);

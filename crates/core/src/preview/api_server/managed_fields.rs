@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use crate::preview::diff::field_path::FieldPath;
-use crate::preview::schema::{ListMerge, Node};
+use crate::preview::schema::{ListMerge, SchemaNode};
 
 /// One step of a path in `fieldsV1`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,19 +58,18 @@ impl FieldSet {
     }
 
     /// Returns the set of all paths in `value`.
-    // RENAME: from_value
-    pub(crate) fn of(value: &Value, node: &Node) -> Self {
+    pub(crate) fn from_value(value: &Value, node: &SchemaNode) -> Self {
         let mut set = Self { is_member: true, children: BTreeMap::new() };
         match value {
             Value::Object(fields) if node.is_granular() => {
                 for (key, child) in fields {
-                    set.children.insert(PathElement::Field(key.clone()), Self::of(child, node.field(key)));
+                    set.children.insert(PathElement::Field(key.clone()), Self::from_value(child, node.field(key)));
                 }
             }
             Value::Array(items) => {
                 for item in items {
-                    if let Some(step) = item_step(item, &node.list) {
-                        set.children.insert(step, Self::of(item, node.element()));
+                    if let Some(step) = item_key(item, &node.server_merge) {
+                        set.children.insert(step, Self::from_value(item, node.element()));
                     }
                 }
             }
@@ -147,8 +146,7 @@ fn canonical_json(keys: &BTreeMap<String, Value>) -> String {
 }
 
 /// Returns the element that identifies a list item. `None` if the list is atomic or the item has no merge key.
-// RENAME: item_key
-pub(crate) fn item_step(item: &Value, merge: &ListMerge) -> Option<PathElement> {
+pub(crate) fn item_key(item: &Value, merge: &ListMerge) -> Option<PathElement> {
     match merge {
         ListMerge::Atomic => None,
         ListMerge::Set => Some(PathElement::Value(item.to_string())),
@@ -167,8 +165,7 @@ pub(crate) fn item_step(item: &Value, merge: &ListMerge) -> Option<PathElement> 
 }
 
 /// Returns the field managers of an object. `None` means that ownership is unknown, not that fields have no owner.
-// RENAME: field_managers
-pub(crate) fn managers(live: &Value) -> Option<Vec<FieldManager>> {
+pub(crate) fn field_managers(live: &Value) -> Option<Vec<FieldManager>> {
     let entries = live.pointer("/metadata/managedFields")?.as_array()?;
     (!entries.is_empty()).then(|| entries.iter().map(parse_manager).collect())
 }
@@ -200,12 +197,12 @@ mod tests {
         assert!(set.touches(&steps("spec")) && set.touches(&steps("spec.a.b")) && !set.touches(&steps("spec.a.c")));
         let list = &set.children[&PathElement::Field("spec".into())].children[&PathElement::Field("list".into())];
         let merge = ListMerge::Map(vec!["name".into(), "a".into()]);
-        assert!(list.has(&item_step(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap(), false));
+        assert!(list.has(&item_key(&json!({"a": 1, "name": "x", "c": 2}), &merge).unwrap(), false));
     }
 
     #[test]
     fn missing_or_empty_managed_fields_are_unknown() {
-        assert_eq!(managers(&json!({"metadata": {"name": "x"}})), None);
-        assert_eq!(managers(&json!({"metadata": {"managedFields": []}})), None);
+        assert_eq!(field_managers(&json!({"metadata": {"name": "x"}})), None);
+        assert_eq!(field_managers(&json!({"metadata": {"managedFields": []}})), None);
     }
 }

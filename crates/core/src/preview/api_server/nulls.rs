@@ -6,11 +6,10 @@
 use serde_json::Value;
 
 use crate::preview::diff::field_path::FieldPath;
-use crate::preview::schema::{Form, Node};
+use crate::preview::schema::{SchemaNode, ValueType};
 
 /// Returns the paths of the nulls that the API server refuses.
-// RENAME: refused_fields
-pub(crate) fn refused(value: &Value, node: &Node) -> Vec<String> {
+pub(crate) fn refused_fields(value: &Value, node: &SchemaNode) -> Vec<String> {
     let mut paths = Vec::new();
     for (key, child) in value.as_object().into_iter().flatten().filter(|(key, _)| *key != "metadata") {
         collect_nulls(child, node.field(key), &FieldPath::default().child(key), &mut paths);
@@ -18,9 +17,9 @@ pub(crate) fn refused(value: &Value, node: &Node) -> Vec<String> {
     paths
 }
 
-fn collect_nulls(value: &Value, node: &Node, path: &FieldPath, paths: &mut Vec<String>) {
+fn collect_nulls(value: &Value, node: &SchemaNode, path: &FieldPath, paths: &mut Vec<String>) {
     match value {
-        Value::Null if node.shape.form == Form::Any || node.nullable || node.default.is_some() => {}
+        Value::Null if node.shape.value_type == ValueType::Any || node.nullable || node.default.is_some() => {}
         Value::Null => paths.push(path.dotted()),
         Value::Object(fields) => {
             for (key, child) in fields {

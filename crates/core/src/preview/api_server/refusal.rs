@@ -4,9 +4,9 @@
 
 use super::builtin;
 use crate::model::finding::Finding;
-use crate::preview::controller::prune::loss;
+use crate::preview::controller::prune::data_loss_warning;
 use crate::preview::object::prediction::{ApplyInput, Prediction};
-use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview, argocd, flux};
+use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, argocd, flux};
 
 // Finding IDs.
 const NULL_ID: &str = "null-refused";
@@ -27,8 +27,7 @@ pub(crate) struct ApplyRefusal {
 
 impl ApplyRefusal {
     /// Returns the first reason that applies, in the order of the parameters. The slices hold field paths.
-    // RENAME: first_reason
-    pub(crate) fn of(
+    pub(crate) fn first_reason(
         undeclared: &[String],
         immutable: &[String],
         nulls: &[String],
@@ -41,7 +40,11 @@ impl ApplyRefusal {
         ];
         for (id, paths, problem) in reasons {
             if !paths.is_empty() {
-                return Some(Self { id, why: format!("{} {problem}", quoted(paths)), is_invalid: id != UNDECLARED_ID });
+                return Some(Self {
+                    id,
+                    why: format!("{} {problem}", quote_paths(paths)),
+                    is_invalid: id != UNDECLARED_ID,
+                });
             }
         }
         let why = dry_run?;
@@ -57,8 +60,7 @@ pub(crate) fn is_refused(preview: &ObjectPreview) -> bool {
 }
 
 /// Reports a refused update in `preview`, and returns the prediction adjusted for it.
-// RENAME: adjust_update
-pub(crate) fn settle(
+pub(crate) fn adjust_update(
     input: &ApplyInput<'_>,
     prediction: Prediction,
     refusal: Option<ApplyRefusal>,
@@ -68,9 +70,9 @@ pub(crate) fn settle(
     if is_forced(input) && is_invalid {
         let message = format!("{why}: the object is deleted and recreated (force)");
         preview.findings.push(Finding::warn(RECREATES_ID, message));
-        preview.findings.extend(loss(input.id).filter(|_| !input.id.is_secret()));
+        preview.findings.extend(data_loss_warning(input.id).filter(|_| !input.id.is_secret()));
         let mut value = input.sent.clone();
-        builtin::defaulted(input.id, input.schema, &mut value);
+        builtin::apply_defaults(input.id, input.schema, &mut value);
         return Prediction { value, ..prediction };
     }
     if id == DRY_RUN_ID {
@@ -87,21 +89,19 @@ pub(crate) fn settle(
 }
 
 /// Reports a refused creation in `preview`, and discards its effective changes.
-// RENAME: adjust_creation
-pub(crate) fn unmade(refusal: Option<ApplyRefusal>, preview: &mut ObjectPreview) {
+pub(crate) fn adjust_creation(refusal: Option<ApplyRefusal>, preview: &mut ObjectPreview) {
     let Some(ApplyRefusal { id, why, .. }) = refusal else { return };
     let message = format!("{why}: the apply fails, and the object is not created");
     preview.findings.push(Finding::warn(id, message));
     preview.effective.clear();
-    preview.action = Action::Unchanged;
+    preview.action = ObjectAction::Unchanged;
     if id == DRY_RUN_ID {
         preview.basis = Basis::ServerVerified;
     }
 }
 
 /// Joins paths with commas, each in backticks.
-// RENAME: quote_paths
-pub(crate) fn quoted(paths: &[String]) -> String {
+pub(crate) fn quote_paths(paths: &[String]) -> String {
     format!("`{}`", paths.join("`, `"))
 }
 
@@ -110,7 +110,7 @@ fn is_forced(input: &ApplyInput<'_>) -> bool {
     match input.controller.method {
         ApplyMethod::Flux => {
             let by_annotation =
-                flux::says(input.sent, "force", "enabled") || flux::says(input.live, "force", "enabled");
+                flux::has_policy(input.sent, "force", "enabled") || flux::has_policy(input.live, "force", "enabled");
             input.controller.flux.force || by_annotation
         }
         ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => argocd::is_forced(input),
@@ -124,7 +124,7 @@ mod tests {
     fn undeclared_field_named_immutable_is_no_reason_to_recreate() {
         let fields = ["spec.immutable".to_owned()];
 
-        assert!(!ApplyRefusal::of(&fields, &[], &[], None).unwrap().is_invalid);
-        assert!(ApplyRefusal::of(&[], &fields, &[], None).unwrap().is_invalid);
+        assert!(!ApplyRefusal::first_reason(&fields, &[], &[], None).unwrap().is_invalid);
+        assert!(ApplyRefusal::first_reason(&[], &fields, &[], None).unwrap().is_invalid);
     }
 }

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::managed_fields::{FieldManager, FieldSet, PathElement, item_step};
+use super::managed_fields::{FieldManager, FieldSet, PathElement, item_key};
 use crate::preview::diff::field_path::is_empty;
-use crate::preview::schema::{ListMerge, Node};
+use crate::preview::schema::{ListMerge, SchemaNode};
 
 /// The owners of an object's fields before an apply.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -21,8 +21,7 @@ pub(crate) struct FieldOwnership {
 
 impl FieldOwnership {
     /// Splits the managed fields between the controller and all other managers.
-    // RENAME: from_managers
-    pub(crate) fn of(managers: &[FieldManager], is_controller: impl Fn(&FieldManager) -> bool) -> Self {
+    pub(crate) fn from_managers(managers: &[FieldManager], is_controller: impl Fn(&FieldManager) -> bool) -> Self {
         let mut ownership = Self::default();
         for manager in managers {
             let side = if is_controller(manager) { &mut ownership.controller } else { &mut ownership.others };
@@ -33,15 +32,15 @@ impl FieldOwnership {
 }
 
 /// Returns the object after a server-side apply that forces conflicts.
-pub(crate) fn apply(live: &Value, sent: &Value, ownership: &FieldOwnership, node: &Node) -> Value {
+pub(crate) fn apply(live: &Value, sent: &Value, ownership: &FieldOwnership, node: &SchemaNode) -> Value {
     let merged = merge_values(live, sent, node);
     let mut kept = ownership.others.clone();
-    kept.add(&FieldSet::of(sent, node));
+    kept.add(&FieldSet::from_value(sent, node));
     remove_released(&merged, &ownership.controller, &kept, node)
 }
 
 /// Merges the sent value into the live one.
-fn merge_values(live: &Value, sent: &Value, node: &Node) -> Value {
+fn merge_values(live: &Value, sent: &Value, node: &SchemaNode) -> Value {
     match (live, sent) {
         (Value::Object(live), Value::Object(sent)) if node.is_granular() => {
             let mut merged = live.clone();
@@ -53,22 +52,21 @@ fn merge_values(live: &Value, sent: &Value, node: &Node) -> Value {
             Value::Object(merged)
         }
         (Value::Array(live), Value::Array(sent)) => {
-            Value::Array(lists(live, sent, &node.list, |old, new| merge_values(old, new, node.element())))
+            Value::Array(merge_lists(live, sent, &node.server_merge, |old, new| merge_values(old, new, node.element())))
         }
         _ => sent.clone(),
     }
 }
 
 /// Merges two lists. Items that only `live` has keep their position among their neighbours.
-// RENAME: merge_lists
-pub(crate) fn lists(
+pub(crate) fn merge_lists(
     live: &[Value],
     sent: &[Value],
     merge: &ListMerge,
     merge_item: impl Fn(&Value, &Value) -> Value,
 ) -> Vec<Value> {
     let keys_of =
-        |items: &[Value]| items.iter().map(|item| item_step(item, merge)).collect::<Option<Vec<PathElement>>>();
+        |items: &[Value]| items.iter().map(|item| item_key(item, merge)).collect::<Option<Vec<PathElement>>>();
     let (Some(live_keys), Some(sent_keys)) = (keys_of(live), keys_of(sent)) else { return sent.to_vec() };
     let in_live = first_indexes(&live_keys);
     let in_sent = first_indexes(&sent_keys);
@@ -105,9 +103,9 @@ fn first_indexes(steps: &[PathElement]) -> BTreeMap<&PathElement, usize> {
 }
 
 /// Removes the fields that the controller `owned`, unless they are `kept`: sent again, or owned by another manager.
-fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Node) -> Value {
+fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &SchemaNode) -> Value {
     let empty = FieldSet::default();
-    let keep = |child: &Value, step: &PathElement, is_declared: bool, node: &Node| {
+    let keep = |child: &Value, step: &PathElement, is_declared: bool, node: &SchemaNode| {
         if owned.has(step, is_declared) && !kept.has(step, is_declared) {
             return None;
         }
@@ -119,13 +117,13 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Node
     let remaining = match value {
         Value::Object(fields) if node.is_granular() => {
             let remaining = fields.iter().filter_map(|(key, child)| {
-                let child = keep(child, &PathElement::Field(key.clone()), node.names(key), node.field(key))?;
+                let child = keep(child, &PathElement::Field(key.clone()), node.declares(key), node.field(key))?;
                 Some((key.clone(), child))
             });
             Value::Object(remaining.collect())
         }
         Value::Array(items) => {
-            let remaining = items.iter().filter_map(|item| match item_step(item, &node.list) {
+            let remaining = items.iter().filter_map(|item| match item_key(item, &node.server_merge) {
                 Some(step) => keep(item, &step, false, node.element()),
                 None => Some(item.clone()),
             });
@@ -140,13 +138,13 @@ fn remove_released(value: &Value, owned: &FieldSet, kept: &FieldSet, node: &Node
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::preview::schema::Schema;
+    use crate::preview::schema::KindSchema;
     use serde_json::json;
 
     /// `owned` and `others` are the `fieldsV1` of the controller and of the other managers.
     fn apply_with_owners(live: &Value, sent: &Value, owned: &Value, others: &Value) -> Value {
         let ownership = FieldOwnership { controller: FieldSet::parse(owned), others: FieldSet::parse(others) };
-        apply(live, sent, &ownership, &Schema::unknown().root)
+        apply(live, sent, &ownership, &KindSchema::unknown().root)
     }
 
     #[test]
@@ -173,8 +171,8 @@ mod tests {
     fn merged_lists_keep_the_items_of_others_in_their_place() {
         let live = [json!("a"), json!("x"), json!("b")];
         let sent = [json!("b"), json!("c")];
-        let merged = lists(&live, &sent, &ListMerge::Set, |_, new| new.clone());
+        let merged = merge_lists(&live, &sent, &ListMerge::Set, |_, new| new.clone());
         assert_eq!(merged, [json!("a"), json!("x"), json!("b"), json!("c")]);
-        assert_eq!(lists(&live, &sent, &ListMerge::Atomic, |_, new| new.clone()), sent);
+        assert_eq!(merge_lists(&live, &sent, &ListMerge::Atomic, |_, new| new.clone()), sent);
     }
 }

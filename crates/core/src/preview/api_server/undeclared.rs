@@ -5,34 +5,33 @@
 
 use serde_json::Value;
 
-use super::refusal::quoted;
-use crate::model::live::{Reason, Trouble};
+use super::refusal::quote_paths;
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::ObjectId;
-use crate::preview::argocd::method_of;
+use crate::preview::argocd::apply_method_for;
 use crate::preview::context::RootContext;
 use crate::preview::controller::RootController;
-use crate::preview::schema::Schema;
-use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview};
+use crate::preview::schema::KindSchema;
+use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview};
 
 /// Returns the undeclared fields. A field that the live object has counts as declared.
-fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &Schema) -> Vec<String> {
-    let in_live = live.map(|live| schema.undeclared(live)).unwrap_or_default();
-    schema.undeclared(sent).into_iter().filter(|path| !in_live.contains(path)).collect()
+fn undeclared_fields(sent: &Value, live: Option<&Value>, schema: &KindSchema) -> Vec<String> {
+    let in_live = live.map(|live| schema.undeclared_fields(live)).unwrap_or_default();
+    schema.undeclared_fields(sent).into_iter().filter(|path| !in_live.contains(path)).collect()
 }
 
 /// Returns whether an undeclared field is certain to make the apply fail.
-fn is_refused(sent: &Value, schema: &Schema, controller: &RootController) -> bool {
-    method_of(sent, controller.method) != ApplyMethod::ArgoCd && !schema.is_embedded()
+fn is_refused(sent: &Value, schema: &KindSchema, controller: &RootController) -> bool {
+    apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd && !schema.is_embedded()
 }
 
 /// Returns the undeclared fields that make the apply fail.
 /// There are none if a dry run succeeded, or if the root itself provides the object's CRD or namespace.
-// RENAME: refused_fields
-pub(crate) fn refused(
+pub(crate) fn refused_fields(
     id: &ObjectId,
     sent: &Value,
     live: Option<&Value>,
-    schema: &Schema,
+    schema: &KindSchema,
     context: &RootContext<'_>,
     preview: &ObjectPreview,
 ) -> Vec<String> {
@@ -45,17 +44,16 @@ pub(crate) fn refused(
 }
 
 /// Marks the outcome as unknown if the object has undeclared fields that the API server may either refuse or drop.
-// RENAME: mark_unknown_outcome
-pub(crate) fn doubt(
+pub(crate) fn mark_unknown_outcome(
     sent: &Value,
     live: Option<&Value>,
-    schema: &Schema,
+    schema: &KindSchema,
     controller: &RootController,
     preview: &mut ObjectPreview,
 ) {
-    let is_server_side = method_of(sent, controller.method) != ApplyMethod::ArgoCd;
+    let is_server_side = apply_method_for(sent, controller.method) != ApplyMethod::ArgoCd;
     let is_verified = preview.basis == Basis::ServerVerified && is_server_side;
-    let is_applied = matches!(preview.action, Action::Create | Action::Change);
+    let is_applied = matches!(preview.action, ObjectAction::Create | ObjectAction::Change);
     if !is_applied || is_verified || is_refused(sent, schema, controller) {
         return;
     }
@@ -65,13 +63,13 @@ pub(crate) fn doubt(
     }
     let message = format!(
         "{} is not declared in the schema of its kind ({}): the API server may refuse the apply, or drop the field",
-        quoted(&fields),
+        quote_paths(&fields),
         schema.source
     );
-    let error =
-        Trouble::new(Reason::NotModelled, message).hint("kubectl apply --dry-run=server --validate=strict -f FILE");
+    let error = RequestError::new(ErrorReason::NotModelled, message)
+        .hint("kubectl apply --dry-run=server --validate=strict -f FILE");
     preview.trouble.get_or_insert(error);
-    preview.action = Action::CannotTell;
+    preview.action = ObjectAction::CannotTell;
     preview.basis = Basis::Nothing;
     preview.effective.clear();
 }

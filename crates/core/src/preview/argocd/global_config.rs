@@ -8,24 +8,22 @@ use serde_json::Value;
 use super::settings::ArgoSettings;
 use super::tracking::Tracking;
 use crate::model::finding::Finding;
-use crate::model::live::Trouble;
+use crate::model::live::RequestError;
 use crate::model::object::ObjectId;
 
 /// Returns the ID of `argocd-cm`. The namespace defaults to `argocd`.
-// RENAME: config_map_id
-pub(crate) fn config_map(namespace: Option<&str>) -> ObjectId {
+pub(crate) fn config_map_id(namespace: Option<&str>) -> ObjectId {
     ObjectId::namespaced("", "v1", "ConfigMap", namespace.unwrap_or("argocd"), "argocd-cm")
 }
 
 /// Infers the tracking method from live objects, and returns findings about the settings that remain unknown.
-// RENAME: infer_global_settings
-pub(crate) fn without_map<'a>(
+pub(crate) fn infer_global_settings<'a>(
     argo: &mut ArgoSettings,
-    error: &Trouble,
+    error: &RequestError,
     mut live: impl Iterator<Item = &'a Value>,
 ) -> Vec<Finding> {
     let Some(application) = &argo.identity else { return Vec::new() };
-    let tracking = live.find_map(|value| Tracking::seen(value, &application.name));
+    let tracking = live.find_map(|value| Tracking::infer(value, &application.name));
     let mut findings = vec![unknown_ignore_rules_finding(argo, error)];
     match tracking {
         Some(tracking) => argo.tracking = tracking,
@@ -34,23 +32,23 @@ pub(crate) fn without_map<'a>(
     findings
 }
 
-fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &Trouble) -> Finding {
+fn unknown_ignore_rules_finding(argo: &ArgoSettings, error: &RequestError) -> Finding {
     let is_failure = error.reason.is_failure();
     let is_respected = argo.respects_ignored();
     let consequence =
         if is_respected { "the sync leaves those fields alone" } else { "the sync resets those fields all the same" };
     let message = format!(
         "`argocd-cm` was not read ({}), so the differences that it ignores for all Applications are not known; {consequence}",
-        error.fact
+        error.message
     );
     let finding = if is_failure && is_respected { Finding::warn } else { Finding::note };
     finding("ignored-not-read", message).optional_hint(error.hint.as_ref())
 }
 
-fn assumed_tracking_finding(error: &Trouble) -> Finding {
+fn assumed_tracking_finding(error: &RequestError) -> Finding {
     let message = format!(
         "`argocd-cm` was not read ({}), and no live object shows how Argo CD tracks its objects: assuming annotations, the default since Argo CD 3.0",
-        error.fact
+        error.message
     );
     Finding::note("tracking-assumed", message).hint("grant `get` on the ConfigMap `argocd-cm`")
 }

@@ -13,29 +13,29 @@ use serde_json::Value;
 use self::settings::SYNC_OPTIONS;
 use crate::model::finding::Finding;
 use crate::preview::ApplyMethod;
-use crate::preview::api_server::client_side_apply::three_way;
-use crate::preview::api_server::managed_fields::{FieldManager, managers};
+use crate::preview::api_server::client_side_apply::three_way_merge;
+use crate::preview::api_server::managed_fields::{FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;
-use crate::preview::controller::ignore_rules::{FilteredManifest, without_ignored};
+use crate::preview::controller::ignore_rules::{FilteredManifest, apply_ignore_rules};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{LAST_APPLIED, annotation, last_applied};
 use crate::preview::identity::is_built_in;
-use crate::preview::object::prediction::{ApplyInput, Prediction, server_side, without_managers};
+use crate::preview::object::prediction::{
+    ApplyInput, Prediction, predict_without_managers, simulate_server_side_apply,
+};
 
 const MANAGER: &str = ApplyMethod::ArgoCd.field_manager();
 /// The manager of a client-side apply by kubectl.
 const KUBECTL: &str = "kubectl-client-side-apply";
 
 /// Returns the type of an Argo CD or Helm hook, or `None` for an ordinary object.
-// RENAME: hook_type
-pub(crate) fn hook(value: &Value) -> Option<&str> {
+pub(crate) fn hook_type(value: &Value) -> Option<&str> {
     let helm_hook = || annotation(value, "helm.sh/hook").filter(|hook| *hook != "crd-install");
     annotation(value, "argocd.argoproj.io/hook").or_else(helm_hook)
 }
 
 /// Explains why the preview shows no change for a hook.
-// RENAME: hook_skip_reason
-pub(crate) fn left(hook: &str) -> String {
+pub(crate) fn hook_skip_reason(hook: &str) -> String {
     format!("a hook (`{hook}`): Argo CD does not compare it with Git")
 }
 
@@ -58,14 +58,13 @@ pub(crate) fn is_forced(input: &ApplyInput<'_>) -> bool {
     let supports_force = if is_replaced(input) {
         !["CustomResourceDefinition", "Namespace"].contains(&input.id.kind.as_str())
     } else {
-        method_of(input.sent, input.controller.method) == ApplyMethod::ArgoCd
+        apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCd
     };
     supports_force && has_object_option(input, "Force=true")
 }
 
 /// Returns the apply method for one object. Its sync options override the `method` of the Application.
-// RENAME: apply_method_for
-pub(crate) fn method_of(sent: &Value, method: ApplyMethod) -> ApplyMethod {
+pub(crate) fn apply_method_for(sent: &Value, method: ApplyMethod) -> ApplyMethod {
     let options = annotation(sent, SYNC_OPTIONS).unwrap_or_default();
     let value = options.split(',').map(str::trim).find_map(|option| option.strip_prefix("ServerSideApply="));
     match (method, value) {
@@ -78,13 +77,13 @@ pub(crate) fn method_of(sent: &Value, method: ApplyMethod) -> ApplyMethod {
 
 /// Predicts the object after the sync.
 pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
-    if let Some(hook) = hook(input.sent) {
-        return Prediction::skipped(input.live, left(hook));
+    if let Some(hook) = hook_type(input.sent) {
+        return Prediction::skipped(input.live, hook_skip_reason(hook));
     }
-    let FilteredManifest { sent, skip_reason, findings } = without_ignored(input);
+    let FilteredManifest { sent, skip_reason, findings } = apply_ignore_rules(input);
     let mut prediction = if is_replaced(input) {
         predict_replacement(input, &sent)
-    } else if method_of(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
+    } else if apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
         predict_server_side(input, &sent)
     } else {
         predict_client_side(input, &sent)
@@ -96,9 +95,11 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
 
 fn predict_client_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
     let value = client_apply(input, sent);
-    let managers = managers(input.live).unwrap_or_default();
-    let dry_run_ownership = FieldOwnership::of(&managers, |manager| manager.is_apply && manager.name == MANAGER);
-    let mut prediction = Prediction::of(input, value, server_side(input, sent, &dry_run_ownership));
+    let managers = field_managers(input.live).unwrap_or_default();
+    let dry_run_ownership =
+        FieldOwnership::from_managers(&managers, |manager| manager.is_apply && manager.name == MANAGER);
+    let mut prediction =
+        Prediction::with_defaults(input, value, simulate_server_side_apply(input, sent, &dry_run_ownership));
     if last_applied(input.live).is_none() {
         let why = format!("the live object has no `{LAST_APPLIED}`: a client-side apply removes no field");
         prediction.skip_reason = Some(why);
@@ -107,16 +108,17 @@ fn predict_client_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
 }
 
 fn predict_server_side(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
-    let Some(managers) = managers(input.live) else {
-        return without_managers(input, sent);
+    let Some(managers) = field_managers(input.live) else {
+        return predict_without_managers(input, sent);
     };
-    let dry_run_ownership = FieldOwnership::of(&managers, |manager| manager.is_apply && manager.name == MANAGER);
+    let dry_run_ownership =
+        FieldOwnership::from_managers(&managers, |manager| manager.is_apply && manager.name == MANAGER);
     let is_migration_off = input.controller.argo.has_option("ClientSideApplyMigration=false");
     let is_controller = |manager: &FieldManager| {
         (manager.is_apply && manager.name == MANAGER) || is_migrated(manager, !is_migration_off)
     };
-    let value = server_side(input, sent, &FieldOwnership::of(&managers, is_controller));
-    Prediction::of(input, value, server_side(input, sent, &dry_run_ownership))
+    let value = simulate_server_side_apply(input, sent, &FieldOwnership::from_managers(&managers, is_controller));
+    Prediction::with_defaults(input, value, simulate_server_side_apply(input, sent, &dry_run_ownership))
 }
 
 /// Returns whether a server-side apply takes over the fields of `manager`.
@@ -130,7 +132,7 @@ fn is_migrated(manager: &FieldManager, is_kubectl_migrated: bool) -> bool {
 
 fn client_apply(input: &ApplyInput<'_>, sent: &Value) -> Value {
     let last = last_applied(input.live).unwrap_or(Value::Null);
-    three_way(&last, sent, input.live, Some(&input.schema.root).filter(|_| is_built_in(input.id)))
+    three_way_merge(&last, sent, input.live, Some(&input.schema.root).filter(|_| is_built_in(input.id)))
 }
 
 /// Predicts `Replace=true`: only the manifest and the fields that the server generates remain.
@@ -142,7 +144,7 @@ fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
             path.set(&mut value, generated.clone());
         }
     }
-    let mut prediction = Prediction { dry_run: None, ..Prediction::of(input, value.clone(), value) };
+    let mut prediction = Prediction { dry_run: None, ..Prediction::with_defaults(input, value.clone(), value) };
     let message = "`Replace=true`: the whole object is replaced, and changes by others are lost";
     prediction.findings.push(Finding::warn("replaces-object", message));
     if is_forced(input) {
@@ -156,9 +158,11 @@ fn predict_replacement(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
 mod tests {
     use serde_json::{Value, json};
 
-    use crate::preview::controller::controller;
-    use crate::preview::fixtures::{application, applied, cluster, live, options, previewed, root};
-    use crate::preview::{Action, ApplyMethod, preview};
+    use crate::preview::controller::find_controller;
+    use crate::preview::fixtures::{
+        application, applied, changed_root, cluster, default_options, live_state, run_preview,
+    };
+    use crate::preview::{ApplyMethod, ObjectAction, preview};
 
     #[test]
     fn reports_an_ignored_field_without_a_last_applied_annotation() {
@@ -168,10 +172,11 @@ mod tests {
         owner["spec"]["ignoreDifferences"] = json!([{"group": "*", "kind": "*", "jsonPointers": ["/spec/pxc/size"]}]);
         let mut object = applied(&before, ApplyMethod::ArgoCd);
         object["metadata"]["annotations"].as_object_mut().unwrap().remove(super::LAST_APPLIED);
-        let live = live(&[object], owner.clone());
-        let root_change = root(&[&before], &[&after]);
-        let preview = preview(&root_change, &controller(&[owner], &live, &root_change, None), &live, &options());
-        let messages: Vec<String> = preview.objects[0].findings.iter().map(|finding| finding.fact.clone()).collect();
+        let live = live_state(&[object], owner.clone());
+        let root_change = changed_root(&[&before], &[&after]);
+        let preview =
+            preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
+        let messages: Vec<String> = preview.objects[0].findings.iter().map(|finding| finding.message.clone()).collect();
         let why = "`spec.ignoreDifferences[0]` leaves `spec.pxc.size` alone";
         assert!(messages.iter().any(|message| message.contains(why)), "{messages:?}");
     }
@@ -191,12 +196,12 @@ mod tests {
             let before = deployment(&json!(2), false);
             let after = deployment(&Value::Null, paused);
             let sync_options: &[&str] = if method == ApplyMethod::ArgoCd { &[] } else { &["ServerSideApply=true"] };
-            let live = live(&[applied(&before, method)], application(sync_options));
-            previewed(&root(&[&before], &[&after]), &live, method, &options()).objects[0].action
+            let live = live_state(&[applied(&before, method)], application(sync_options));
+            run_preview(&changed_root(&[&before], &[&after]), &live, method, &default_options()).objects[0].action
         };
-        assert_eq!(action(ApplyMethod::ArgoCdSsa, false), Action::CannotTell);
-        assert_eq!(action(ApplyMethod::ArgoCdSsa, true), Action::Change);
-        assert_eq!(action(ApplyMethod::ArgoCd, false), Action::Change);
+        assert_eq!(action(ApplyMethod::ArgoCdSsa, false), ObjectAction::CannotTell);
+        assert_eq!(action(ApplyMethod::ArgoCdSsa, true), ObjectAction::Change);
+        assert_eq!(action(ApplyMethod::ArgoCd, false), ObjectAction::Change);
     }
 
     #[test]
@@ -210,9 +215,10 @@ mod tests {
             let owner = application(application_options);
             let mut after = claim("slow");
             after["metadata"]["annotations"] = json!({super::SYNC_OPTIONS: object_options});
-            let live = live(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
-            let root_change = root(&[&before], &[&after]);
-            let preview = preview(&root_change, &controller(&[owner], &live, &root_change, None), &live, &options());
+            let live = live_state(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
+            let root_change = changed_root(&[&before], &[&after]);
+            let preview =
+                preview(&root_change, &find_controller(&[owner], &live, &root_change, None), &live, &default_options());
             let ids: Vec<&str> = preview.objects[0].findings.iter().map(|finding| finding.id).collect();
             assert_ne!(ids.contains(&"recreates-object"), ids.contains(&"immutable-field"), "{ids:?}");
             ids.contains(&"recreates-object")

@@ -5,23 +5,23 @@
 use serde_json::Value;
 
 use super::settings::ArgoSettings;
-use crate::discovery::argo::asks_for_signatures;
+use crate::discovery::argo::signature_requirement;
 use crate::model::finding::Finding;
-use crate::model::live::Live;
+use crate::model::live::LiveData;
 use crate::preview::controller::RootController;
-use crate::preview::controller::owner::{read, remark};
-use crate::preview::controller::selector::{SelectorMatch, fits, of_glob};
-use crate::preview::controller::settings::strings;
+use crate::preview::controller::owner::{find_live_object, read_error_finding};
+use crate::preview::controller::selector::{SelectorMatch, glob_to_regex, match_regex};
+use crate::preview::controller::settings::string_list;
 
 /// Returns warnings about the project's restrictions, or a finding that the project was not read.
-pub(crate) fn findings(controller: &RootController, live: &Live) -> Vec<Finding> {
+pub(crate) fn findings(controller: &RootController, live: &LiveData) -> Vec<Finding> {
     let Some(owner) = controller.owner.as_ref().filter(|_| !controller.method.is_flux()) else { return Vec::new() };
     let id = controller.argo.project_id();
     let unread = |why: &str| format!("whether a sync window blocks the sync is not known: `{id}` was not read ({why})");
-    let project = match read(live, &id) {
+    let project = match find_live_object(live, &id) {
         Ok(Some(project)) => project,
         Ok(None) => return vec![Finding::note("windows-not-read", unread("it does not exist"))],
-        Err(error) => return vec![remark("windows-not-read", unread(&error.fact), &error)],
+        Err(error) => return vec![read_error_finding("windows-not-read", unread(&error.message), &error)],
     };
     let windows = project.pointer("/spec/syncWindows").and_then(Value::as_array).into_iter().flatten();
     let descriptions: Vec<String> =
@@ -31,7 +31,7 @@ pub(crate) fn findings(controller: &RootController, live: &Live) -> Vec<Finding>
         descriptions.join(", ")
     );
     let windows = (!descriptions.is_empty()).then(|| Finding::warn("sync-windows", message));
-    let signatures = asks_for_signatures(project).map(|field| {
+    let signatures = signature_requirement(project).map(|field| {
         let message = format!("`{id}` asks for signed commits (`{field}`): `{owner}` syncs neither an unsigned commit nor an unsigned merge");
         Finding::warn("signature-required", message)
     });
@@ -45,7 +45,7 @@ fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
     let clusters: Vec<&str> = settings.clusters.iter().map(String::as_str).collect();
     let lists = [("applications", names), ("namespaces", namespaces), ("clusters", clusters)];
     let mut matches = lists.iter().filter_map(|(list, values)| {
-        let patterns = strings(window.get(list));
+        let patterns = string_list(window.get(list));
         (!patterns.is_empty())
             .then(|| values.iter().any(|text| patterns.iter().any(|pattern| may_match_glob(text, pattern))))
     });
@@ -55,7 +55,7 @@ fn window_applies(window: &Value, settings: &ArgoSettings) -> bool {
 
 /// Matches a glob. A glob with unsupported syntax counts as a match.
 fn may_match_glob(text: &str, pattern: &str) -> bool {
-    of_glob(pattern).is_none_or(|pattern| fits(&pattern, text) != SelectorMatch::No)
+    glob_to_regex(pattern).is_none_or(|pattern| match_regex(&pattern, text) != SelectorMatch::No)
 }
 
 fn describe_window(window: &Value) -> String {
@@ -70,10 +70,10 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::live::Reading;
+    use crate::model::live::ReadResult;
     use crate::model::object::Object;
-    use crate::preview::controller::controller;
-    use crate::preview::fixtures::{application, applied, cluster, live, options, root};
+    use crate::preview::controller::find_controller;
+    use crate::preview::fixtures::{application, applied, changed_root, cluster, default_options, live_state};
     use crate::preview::{ApplyMethod, preview};
 
     /// Returns the ID and message of each finding, given the project's `spec`. `None` leaves the project unread.
@@ -81,17 +81,17 @@ mod tests {
         let before = cluster(3, &json!({}));
         let after = cluster(4, &json!({}));
         let owner = application(&[]);
-        let mut live = live(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
+        let mut live = live_state(&[applied(&before, ApplyMethod::ArgoCd)], owner.clone());
         if let Some(spec) = spec {
             let project = json!({"apiVersion": "argoproj.io/v1alpha1", "kind": "AppProject",
                 "metadata": {"name": "default", "namespace": "argocd"}, "spec": spec});
-            live.objects.insert(Object::new(project.clone()).id, Reading::Found(project));
+            live.objects.insert(Object::new(project.clone()).id, ReadResult::Found(project));
         }
-        let root_change = root(&[&before], &[&after]);
-        let controller = controller(&[owner], &live, &root_change, None);
-        let findings = preview(&root_change, &controller, &live, &options()).findings;
+        let root_change = changed_root(&[&before], &[&after]);
+        let controller = find_controller(&[owner], &live, &root_change, None);
+        let findings = preview(&root_change, &controller, &live, &default_options()).findings;
         let is_relevant = |finding: &&Finding| finding.id != "ignored-not-read";
-        findings.iter().filter(is_relevant).map(|finding| (finding.id, finding.fact.clone())).collect()
+        findings.iter().filter(is_relevant).map(|finding| (finding.id, finding.message.clone())).collect()
     }
 
     #[test]

@@ -5,13 +5,13 @@
 use serde_json::Value;
 
 use super::tracking::Tracking;
-use crate::discovery::argo::{sources, staging};
+use crate::discovery::argo::{hydrator_branches, sources};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::preview::controller::git_source::{FollowedSource, Revision};
-use crate::preview::controller::ignore_rules::{IgnoreRule, ignored_everywhere, ignored_here};
+use crate::preview::controller::ignore_rules::{IgnoreRule, application_ignore_rules, global_ignore_rules};
 use crate::preview::controller::selector::TargetSelector;
-use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, strings};
+use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, string_list};
 use crate::preview::diff::field_path::is_empty;
 use crate::preview::diff::normalize::annotation;
 
@@ -66,16 +66,15 @@ pub(crate) struct ArgoSettings {
 
 impl ArgoSettings {
     /// Reads an `Application`, and `argocd-cm` if it is available.
-    // RENAME: from_application
-    pub(crate) fn of(owner: &Value, config_map: Option<&Value>) -> Self {
+    pub(crate) fn from_application(owner: &Value, config_map: Option<&Value>) -> Self {
         let text = |pointer: &str| owner.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
         let spec = owner.get("spec").unwrap_or(&Value::Null);
         let automated = spec.pointer("/syncPolicy/automated").filter(|automated| !automated.is_null());
         let is_automated = automated.is_some_and(|automated| automated.get("enabled") != Some(&Value::Bool(false)));
         let namespace = text("/metadata/namespace").unwrap_or("argocd").to_owned();
-        let global_rules = ignored_everywhere(config_map);
-        let application_rules = ignored_here(spec);
-        let options = strings(spec.pointer("/syncPolicy/syncOptions"));
+        let global_rules = global_ignore_rules(config_map);
+        let application_rules = application_ignore_rules(spec);
+        let options = string_list(spec.pointer("/syncPolicy/syncOptions"));
         let is_respected = options.iter().any(|option| option == "RespectIgnoreDifferences=true");
         let ignored = [global_rules, application_rules].concat();
         let unmodelled_rules: Vec<UnmodelledSetting> =
@@ -89,7 +88,7 @@ impl ArgoSettings {
             self_heal: is_automated && automated.and_then(|policy| policy.get("selfHeal")) == Some(&Value::Bool(true)),
             pause_reason: pause_reason(owner, is_automated),
             sources: sources(spec).into_iter().filter_map(|(_, source)| parse_source(source)).collect(),
-            staging: staging(spec)
+            staging: hydrator_branches(spec)
                 .map(|(from, to)| HydratorBranches { staging: from.to_owned(), synced: to.to_owned() }),
             project: text("/spec/project").unwrap_or("default").to_owned(),
             clusters: ["name", "server"]
@@ -100,7 +99,7 @@ impl ArgoSettings {
             namespace: text("/spec/destination/namespace").map(str::to_owned),
             options,
             ignored,
-            tracking: Tracking::of(config_map),
+            tracking: Tracking::from_config_map(config_map),
             not_modelled: unmodelled_settings(spec).into_iter().chain(unmodelled_rules).collect(),
         }
     }
@@ -173,7 +172,7 @@ fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     let mut settings = Vec::new();
     if spec.pointer("/syncPolicy/managedNamespaceMetadata").is_some_and(|metadata| !metadata.is_null()) {
         let field = "spec.syncPolicy.managedNamespaceMetadata".to_owned();
-        let target = TargetSelector::of_ignored(&serde_json::json!({"group": "", "kind": "Namespace"}));
+        let target = TargetSelector::from_ignore_differences(&serde_json::json!({"group": "", "kind": "Namespace"}));
         settings.push(UnmodelledSetting::new(field, target));
     }
     for (field, source) in sources(spec) {
@@ -196,7 +195,7 @@ fn unmodelled_kustomize_settings(prefix: &str, name: &str, value: &Value) -> Vec
         ("patches", Some(entries)) => {
             let patch_setting = |(index, entry)| {
                 let field = format!("{prefix}.patches[{index}]");
-                UnmodelledSetting::new(field, TargetSelector::of_patch(entry))
+                UnmodelledSetting::new(field, TargetSelector::from_patch(entry))
             };
             entries.iter().enumerate().map(patch_setting).collect()
         }
@@ -211,7 +210,7 @@ mod tests {
 
     #[test]
     fn an_option_of_the_object_wins_over_the_applications() {
-        let settings = ArgoSettings::of(
+        let settings = ArgoSettings::from_application(
             &json!({"metadata": {"name": "pxc"}, "spec": {"syncPolicy": {"syncOptions": ["ServerSideApply=true"]}}}),
             None,
         );
@@ -230,7 +229,7 @@ mod tests {
             "metadata": {"name": "pxc", "ownerReferences": [{"kind": "ApplicationSet", "name": "fleet"}]},
             "spec": {"syncPolicy": {"managedNamespaceMetadata": {"labels": {"a": "b"}}}},
         });
-        let settings = ArgoSettings::of(&owner, None);
+        let settings = ArgoSettings::from_application(&owner, None);
         let fields: Vec<&str> = settings.not_modelled.iter().map(|setting| setting.field.as_str()).collect();
         assert_eq!(fields, ["spec.syncPolicy.managedNamespaceMetadata"]);
         assert_eq!((settings.application_set.as_deref(), settings.project.as_str()), (Some("fleet"), "default"));

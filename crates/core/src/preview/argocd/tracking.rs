@@ -21,8 +21,7 @@ pub(crate) struct Tracking {
 
 impl Tracking {
     /// Reads the method from `argocd-cm`. The default is the annotation.
-    // RENAME: from_config_map
-    pub(crate) fn of(config_map: Option<&Value>) -> Self {
+    pub(crate) fn from_config_map(config_map: Option<&Value>) -> Self {
         let data = |key: &str| config_map?.get("data")?.get(key)?.as_str().filter(|text| !text.is_empty());
         let label = data("application.instanceLabelKey").unwrap_or(INSTANCE_LABEL).to_owned();
         match data("application.resourceTrackingMethod") {
@@ -33,17 +32,16 @@ impl Tracking {
     }
 
     /// Infers the method from a live object. Returns `None` unless the Application `name` tracks the object.
-    // RENAME: infer
-    pub(crate) fn seen(live: &Value, name: &str) -> Option<Self> {
-        let by_annotation = annotation(live, TRACKING_ID).is_some_and(|tracking_id| is_of(tracking_id, name));
+    pub(crate) fn infer(live: &Value, name: &str) -> Option<Self> {
+        let by_annotation =
+            annotation(live, TRACKING_ID).is_some_and(|tracking_id| names_application(tracking_id, name));
         let by_label = (label(live, INSTANCE_LABEL) == Some(name)).then(|| INSTANCE_LABEL.to_owned());
         (by_annotation || by_label.is_some()).then_some(Self { by_annotation, by_label })
     }
 }
 
 /// Returns whether a tracking ID starts with `<name>:` or `<namespace>_<name>:`.
-// RENAME: names_application
-pub(crate) fn is_of(tracking_id: &str, name: &str) -> bool {
+pub(crate) fn names_application(tracking_id: &str, name: &str) -> bool {
     tracking_id
         .split(':')
         .next()

@@ -44,7 +44,8 @@ fn is_input(path: &RepoPath, inputs: &BTreeSet<RepoPath>) -> bool {
 
 /// Returns a note about the changed files that no root reads.
 pub fn undeployed_files_note(paths: &BTreeSet<RepoPath>, inputs: &BTreeSet<RepoPath>) -> Option<Finding> {
-    let is_leeward_file = |path: &RepoPath| path.name() == "incident.yaml" || config::FILES.contains(&path.as_str());
+    let is_leeward_file =
+        |path: &RepoPath| path.name() == "incident.yaml" || config::CONFIG_FILE_NAMES.contains(&path.as_str());
     let undeployed: Vec<&RepoPath> =
         paths.iter().filter(|path| !is_input(path, inputs) && !is_leeward_file(path)).collect();
     let first = undeployed.first()?;

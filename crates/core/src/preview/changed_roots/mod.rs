@@ -15,14 +15,14 @@ pub use select::select_clusters;
 use serde_json::Value;
 
 use crate::discovery::Root;
-use crate::preview::Deployed;
+use crate::preview::RootChange;
 
 /// A root that differs between the base and head revisions, with at most one owner.
 pub struct ChangedRoot {
     /// The root in the head revision, or in the base if the change removes it.
     pub root: Root,
     /// The objects before and after the change.
-    pub built: Deployed,
+    pub built: RootChange,
     /// Whether the base deploys the root with the same owner.
     pub was_deployed: bool,
     /// The owner's manifest in the base. For a new owner, this is the manifest of the previous one.
@@ -33,7 +33,7 @@ pub struct ChangedRoot {
 
 impl ChangedRoot {
     /// Returns one entry per owner, because owners can apply a root to different clusters or with different settings.
-    pub fn per_owner(in_base: Option<&Root>, in_head: Option<&Root>, built: &Deployed) -> Vec<Self> {
+    pub fn per_owner(in_base: Option<&Root>, in_head: Option<&Root>, built: &RootChange) -> Vec<Self> {
         let Some(root) = in_head.or(in_base) else { return Vec::new() };
         let previous_owner = in_base.and_then(|root| root.owner.as_ref());
 

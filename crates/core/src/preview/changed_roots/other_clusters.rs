@@ -7,11 +7,11 @@ use serde_json::Value;
 
 use super::ChangedRoot;
 use crate::discovery::{Controller, Owner};
-use crate::failure::{Failure, outside};
+use crate::failure::{Failure, external};
 use crate::model::finding::Finding;
-use crate::model::live::{Live, Reading};
+use crate::model::live::{LiveData, ReadResult};
 use crate::model::object::Object;
-use crate::preview::is_elsewhere;
+use crate::preview::is_different_owner;
 use crate::suggestion::{Hint, placeholder};
 
 /// Returns a warning for each removed root. `source_name` describes where `live` was read from.
@@ -20,7 +20,7 @@ use crate::suggestion::{Hint, placeholder};
 /// Fails if every root is removed, which means that the user selected the wrong cluster.
 pub fn remove_roots_of_other_clusters(
     changed: &mut Vec<ChangedRoot>,
-    live: &Live,
+    live: &LiveData,
     source_name: &str,
 ) -> Result<Vec<Finding>, Failure> {
     let hint = Hint::flag("--context", placeholder("NAME"));
@@ -42,30 +42,30 @@ pub fn remove_roots_of_other_clusters(
     if changed.is_empty()
         && let Some(first) = findings.first()
     {
-        let message = format!("nothing that changes is applied to {source_name}: {}", first.fact);
-        return Err(outside(message).hint(hint));
+        let message = format!("nothing that changes is applied to {source_name}: {}", first.message);
+        return Err(external(message).hint(hint));
     }
     Ok(findings)
 }
 
-fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &Live) -> bool {
+fn is_applied_to_other_cluster(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let owner_in_base = changed.owner_before.as_ref().unwrap_or(&owner.manifest);
     match live.objects.get(&Object::new(owner.manifest.clone()).id) {
-        Some(Reading::Found(found)) => {
-            is_elsewhere(owner_in_base, found) || has_remote_destination(changed, owner, live)
+        Some(ReadResult::Found(found)) => {
+            is_different_owner(owner_in_base, found) || has_remote_destination(changed, owner, live)
         }
-        Some(Reading::Absent(_)) => match owner.controller {
+        Some(ReadResult::Absent(_)) => match owner.controller {
             // Without `spec.kubeConfig`, a Kustomization applies to the cluster that it is stored in.
             Controller::Flux => owner.manifest.pointer("/spec/kubeConfig").is_none_or(Value::is_null),
             // Argo CD may run in another cluster and still deploy to this one.
             Controller::ArgoCd => has_no_live_objects(changed, owner, live),
         },
-        Some(Reading::Unread(_)) | None => has_remote_destination(changed, owner, live),
+        Some(ReadResult::Unread(_)) | None => has_remote_destination(changed, owner, live),
     }
 }
 
 /// Returns whether an Application deploys outside of Argo CD's own cluster, and has no objects in this one.
-fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &Live) -> bool {
+fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let differs_from = |pointer: &str, local: &str| {
         owner.manifest.pointer(pointer).and_then(Value::as_str).is_some_and(|name| name != local)
     };
@@ -75,12 +75,12 @@ fn has_remote_destination(changed: &ChangedRoot, owner: &Owner, live: &Live) -> 
 }
 
 /// Returns whether each object of the base revision is known to be absent or to belong to another Application.
-fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &Live) -> bool {
+fn has_no_live_objects(changed: &ChangedRoot, owner: &Owner, live: &LiveData) -> bool {
     let before = &changed.built.before;
     let is_absent = |object: &Object| match live.objects.get(&object.id) {
-        Some(Reading::Absent(_)) => true,
-        Some(Reading::Found(found)) => is_tracked_by_other_application(found, owner),
-        Some(Reading::Unread(_)) | None => false,
+        Some(ReadResult::Absent(_)) => true,
+        Some(ReadResult::Found(found)) => is_tracked_by_other_application(found, owner),
+        Some(ReadResult::Unread(_)) | None => false,
     };
     !before.is_empty() && before.iter().all(is_absent)
 }
@@ -99,9 +99,9 @@ mod tests {
     use super::*;
     use crate::discovery::Root;
     use crate::kustomize::restrict::Restrictor;
-    use crate::model::live::{Absence, Reason, Trouble};
+    use crate::model::live::{Absence, ErrorReason, RequestError};
     use crate::model::path::RepoPath;
-    use crate::preview::Deployed;
+    use crate::preview::RootChange;
     use serde_json::json;
 
     /// Returns a root that contains one `ConfigMap` and is owned by `manifest`.
@@ -122,7 +122,7 @@ mod tests {
         let root = Root { path: path.clone(), owner: Some(owner), restrictor: Restrictor::None, ..Root::default() };
         ChangedRoot {
             root,
-            built: Deployed { path, before: vec![object], after: Vec::new(), in_base: true, in_head: true },
+            built: RootChange { path, before: vec![object], after: Vec::new(), in_base: true, in_head: true },
             was_deployed: true,
             is_deployed: true,
             owner_before: None,
@@ -130,19 +130,21 @@ mod tests {
     }
 
     /// Runs the check with these read results for the owner and the `ConfigMap`.
-    fn finding_ids(change: ChangedRoot, owner: Reading, object: Reading) -> Result<Vec<&'static str>, String> {
+    fn finding_ids(change: ChangedRoot, owner: ReadResult, object: ReadResult) -> Result<Vec<&'static str>, String> {
         let id = Object::new(change.root.owner.as_ref().unwrap().manifest.clone()).id;
-        let live =
-            Live { objects: [(id, owner), (change.built.before[0].id.clone(), object)].into(), ..Live::default() };
+        let live = LiveData {
+            objects: [(id, owner), (change.built.before[0].id.clone(), object)].into(),
+            ..LiveData::default()
+        };
         let findings =
-            remove_roots_of_other_clusters(&mut vec![change], &live, "context a").map_err(|failure| failure.fact)?;
+            remove_roots_of_other_clusters(&mut vec![change], &live, "context a").map_err(|failure| failure.message)?;
         Ok(findings.iter().map(|finding| finding.id).collect())
     }
 
     #[test]
     fn removes_only_roots_that_are_known_to_run_on_another_cluster() {
-        let absent = || Reading::Absent(Absence::Object);
-        let unread = || Reading::Unread(Trouble::new(Reason::Forbidden, "no"));
+        let absent = || ReadResult::Absent(Absence::Object);
+        let unread = || ReadResult::Unread(RequestError::new(ErrorReason::Forbidden, "no"));
         let flux = |spec: Value| {
             let manifest = json!({
                 "apiVersion": "kustomize.toolkit.fluxcd.io/v1", "kind": "Kustomization",
@@ -167,15 +169,18 @@ mod tests {
         let local = json!({"server": "https://kubernetes.default.svc"});
         let remote = json!({"server": "https://b.example"});
         assert_eq!(finding_ids(argo(local.clone()), absent(), absent()), removed);
-        assert_eq!(finding_ids(argo(local), Reading::Found(json!({})), absent()), Ok(vec![]));
-        assert_eq!(finding_ids(argo(remote.clone()), Reading::Found(json!({})), absent()), removed);
-        assert_eq!(finding_ids(argo(remote.clone()), Reading::Found(json!({})), Reading::Found(json!({}))), Ok(vec![]));
+        assert_eq!(finding_ids(argo(local), ReadResult::Found(json!({})), absent()), Ok(vec![]));
+        assert_eq!(finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), absent()), removed);
+        assert_eq!(
+            finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), ReadResult::Found(json!({}))),
+            Ok(vec![])
+        );
         let tracked_by = |app: &str| {
             let tracking_id = format!("{app}:/ConfigMap:n/x");
-            Reading::Found(json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": tracking_id}}}))
+            ReadResult::Found(json!({"metadata": {"annotations": {"argocd.argoproj.io/tracking-id": tracking_id}}}))
         };
-        assert_eq!(finding_ids(argo(remote.clone()), Reading::Found(json!({})), tracked_by("a")), removed);
-        assert_eq!(finding_ids(argo(remote), Reading::Found(json!({})), tracked_by("argocd_b")), Ok(vec![]));
+        assert_eq!(finding_ids(argo(remote.clone()), ReadResult::Found(json!({})), tracked_by("a")), removed);
+        assert_eq!(finding_ids(argo(remote), ReadResult::Found(json!({})), tracked_by("argocd_b")), Ok(vec![]));
     }
 
     #[test]
@@ -186,16 +191,16 @@ mod tests {
                 "metadata": {"name": "apps", "namespace": "flux-system"}, "spec": {"path": path},
             })
         };
-        let present = || Reading::Found(json!({}));
+        let present = || ReadResult::Found(json!({}));
         let is_removed = |git: &Value, live: &Value, controller| {
-            finding_ids(changed_root(controller, git.clone()), Reading::Found(live.clone()), present()).is_err()
+            finding_ids(changed_root(controller, git.clone()), ReadResult::Found(live.clone()), present()).is_err()
         };
         assert!(is_removed(&flux("./apps/b"), &flux("./apps/a"), Controller::Flux));
         assert!(!is_removed(&flux("./apps/b"), &flux("/apps/b/"), Controller::Flux));
         // If the change edits the path, the live owner is compared with the base revision.
         let mut moving = changed_root(Controller::Flux, flux("./apps/b"));
         moving.owner_before = Some(flux("./apps/a"));
-        assert_eq!(finding_ids(moving, Reading::Found(flux("apps/a")), present()), Ok(vec![]));
+        assert_eq!(finding_ids(moving, ReadResult::Found(flux("apps/a")), present()), Ok(vec![]));
         let argo = |path: &str, server: &str| {
             json!({
                 "apiVersion": "argoproj.io/v1alpha1", "kind": "Application",

@@ -125,7 +125,7 @@ mod tests {
             let roots = |root: &Root| BTreeMap::from([(root.path.clone(), root.clone())]);
             compare_owners(&path, &roots(before), &roots(after))
                 .into_iter()
-                .map(|finding| (finding.id, finding.fact))
+                .map(|finding| (finding.id, finding.message))
                 .collect()
         };
         let pruning = ("K ns/a", json!({"spec": {"prune": true}}));

@@ -9,7 +9,7 @@ use super::ChangedRoot;
 use crate::failure::{Failure, refused};
 use crate::model::cluster::ClusterId;
 use crate::model::finding::Finding;
-use crate::model::name::nearest_cluster;
+use crate::model::name::closest_cluster_name;
 use crate::model::object::Object;
 use crate::suggestion::Hint;
 
@@ -23,7 +23,7 @@ pub fn select_clusters(changed: &mut Vec<ChangedRoot>, names: &[String]) -> Resu
     }
     let clusters: Vec<ClusterId> = changed.iter().flat_map(cluster_ids).collect();
     for name in names {
-        if !clusters.iter().any(|cluster| cluster.is_named(name)) {
+        if !clusters.iter().any(|cluster| cluster.matches_selector(name)) {
             return Err(unknown_cluster_error(name, &clusters));
         }
     }
@@ -102,17 +102,18 @@ fn object_keys(objects: &[Object]) -> BTreeSet<MoveKey<'_>> {
 fn unknown_cluster_error(name: &str, clusters: &[ClusterId]) -> Failure {
     let names: BTreeSet<String> = clusters.iter().map(ToString::to_string).collect();
     let names: Vec<&str> = names.iter().map(String::as_str).collect();
-    let Some(nearest) = nearest_cluster(name, &names) else {
+    let Some(nearest) = closest_cluster_name(name, &names) else {
         return refused("no root with a cluster changes").hint("leave out --cluster");
     };
-    let short_names: BTreeSet<String> = clusters.iter().map(|cluster| format!("`{}`", cluster.short())).collect();
+    let short_names: BTreeSet<String> =
+        clusters.iter().map(|cluster| format!("`{}`", cluster.namespaced_name())).collect();
     let short_names = short_names.into_iter().collect::<Vec<_>>().join(", ");
     refused(format!("no cluster `{}` in a root that changes, only {short_names}", name.escape_debug()))
         .hint(Hint::flag("--cluster", nearest))
 }
 
 fn has_any_cluster(changed: &ChangedRoot, names: &[String]) -> bool {
-    cluster_ids(changed).any(|cluster| names.iter().any(|name| cluster.is_named(name)))
+    cluster_ids(changed).any(|cluster| names.iter().any(|name| cluster.matches_selector(name)))
 }
 
 /// Returns the clusters that the root has in either revision.

@@ -8,7 +8,7 @@ use crate::model::object::ObjectId;
 use crate::preview::api_server::refusal;
 use crate::preview::diff::normalize::annotation;
 use crate::preview::identity::ManifestPair;
-use crate::preview::{Action, ObjectPreview, RootController};
+use crate::preview::{ObjectAction, ObjectPreview, RootController};
 
 /// Returns the stage in which Flux applies an object: cluster definitions, then classes, then everything else.
 fn flux_stage(id: &ObjectId) -> u8 {
@@ -34,16 +34,16 @@ pub(crate) fn stop_after_refusal(
     let is_flux = controller.method.is_flux();
     let is_after = |index: usize| rank(index) > rank(first) || (is_flux && rank(index) == rank(first));
     let is_stopped = |index: usize| match objects[index].action {
-        Action::Create | Action::Change => is_after(index),
+        ObjectAction::Create | ObjectAction::Change => is_after(index),
         // Flux prunes last; Argo CD prunes first in its wave.
-        Action::Delete => is_flux,
-        Action::Unchanged | Action::CannotTell => false,
+        ObjectAction::Delete => is_flux,
+        ObjectAction::Unchanged | ObjectAction::CannotTell => false,
     };
     let stopped: Vec<usize> = (0..objects.len()).filter(|index| is_stopped(*index)).collect();
     let refused_id = objects[first].id.clone();
     for index in stopped {
         let object = &mut objects[index];
-        object.action = Action::Unchanged;
+        object.action = ObjectAction::Unchanged;
         object.effective.clear();
         object.findings.retain(|finding| finding.id != "effective-beyond-intended" && finding.id != "deletes-data");
         let message = format!("not applied, because the apply of `{refused_id}` fails");

@@ -7,23 +7,27 @@ use serde_json::Value;
 use super::RootController;
 use crate::model::object::ObjectId;
 use crate::preview::api_server::builtin;
-use crate::preview::argocd::tracking::{INSTALLATION_ID, TRACKING_ID, is_of};
+use crate::preview::argocd::tracking::{INSTALLATION_ID, TRACKING_ID, names_application};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, fold_string_data, label};
 use crate::preview::flux::settings::FLUX_GROUP;
-use crate::preview::{ApplyMethod, Unsure};
+use crate::preview::{ApplyMethod, UnsureField};
 
 /// An object as the controller sends it.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct DesiredObject {
     pub(crate) value: Value,
     /// Fields whose value is unknown because a variable could not be substituted.
-    pub(crate) unsure: Vec<Unsure>,
+    pub(crate) unsure: Vec<UnsureField>,
 }
 
 /// Returns the object that the controller sends. Metadata that the settings do not determine is copied from `live`.
-// RENAME: desired_object
-pub(crate) fn sent(value: &Value, id: &ObjectId, controller: &RootController, live: Option<&Value>) -> DesiredObject {
+pub(crate) fn desired_object(
+    value: &Value,
+    id: &ObjectId,
+    controller: &RootController,
+    live: Option<&Value>,
+) -> DesiredObject {
     let mut value = value.clone();
     if let Some(fields) = value.as_object_mut().filter(|_| id.kind != "CustomResourceDefinition") {
         fields.remove("status");
@@ -47,17 +51,17 @@ fn prepare_for_flux(
     id: &ObjectId,
     controller: &RootController,
     live: Option<&Value>,
-) -> Vec<Unsure> {
+) -> Vec<UnsureField> {
     let settings = &controller.flux;
-    let unfilled = settings.substitution.as_ref().map(|substitution| substitution.fill(value)).unwrap_or_default();
+    let unfilled = settings.substitution.as_ref().map(|substitution| substitution.apply(value)).unwrap_or_default();
     let unsure = unfilled.into_iter().map(|field| {
         let path = FieldPath::parse(&field.pointer).dotted();
-        Unsure { pointer: field.pointer, path, why: field.why }
+        UnsureField { pointer: field.pointer, path, why: field.reason }
     });
     let unsure = unsure.collect();
     fold_string_data(value);
-    builtin::written(id, value);
-    if builtin::template(id).is_some() || (id.group.is_empty() && id.kind == "Service") {
+    builtin::add_empty_structs(id, value);
+    if builtin::pod_template_pointer(id).is_some() || (id.group.is_empty() && id.kind == "Service") {
         default_port_protocols(value);
     }
     for (key, text) in &settings.labels {
@@ -123,7 +127,8 @@ fn prepare_for_argo(value: &mut Value, id: &ObjectId, controller: &RootControlle
         let namespace = id.namespace.as_deref().or(controller.argo.namespace.as_deref()).unwrap_or_default();
         let text = format!("{name}:{}/{}:{namespace}/{}", id.group, id.kind, id.name);
         // If the live object already has a tracking ID of this Application, Argo CD wrote it, so keep it.
-        let live_id = live.and_then(|live| annotation(live, TRACKING_ID)).filter(|live_id| is_of(live_id, name));
+        let live_id =
+            live.and_then(|live| annotation(live, TRACKING_ID)).filter(|live_id| names_application(live_id, name));
         set_metadata(value, "annotations", TRACKING_ID, live_id.unwrap_or(&text));
     }
     if let Some(key) = &tracking.by_label {

@@ -4,11 +4,11 @@
 use serde_json::Value;
 
 use super::selector::{SelectorMatch, TargetSelector};
-use super::settings::{UnmodelledSetting, entries, strings};
+use super::settings::{UnmodelledSetting, enumerate_list, string_list};
 use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
-use crate::model::yaml::documents;
-use crate::preview::api_server::managed_fields::managers;
+use crate::model::yaml::parse_documents;
+use crate::preview::api_server::managed_fields::field_managers;
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::object::prediction::ApplyInput;
 
@@ -33,9 +33,9 @@ impl IgnoreRule {
         Self {
             field,
             target,
-            paths: strings(entry.get(paths_key)).iter().map(|pointer| FieldPath::parse(pointer)).collect(),
-            managers: strings(entry.get("managedFieldsManagers")),
-            has_expressions: !strings(entry.get("jqPathExpressions")).is_empty(),
+            paths: string_list(entry.get(paths_key)).iter().map(|pointer| FieldPath::parse(pointer)).collect(),
+            managers: string_list(entry.get("managedFieldsManagers")),
+            has_expressions: !string_list(entry.get("jqPathExpressions")).is_empty(),
             is_malformed: entry.is_null(),
         }
     }
@@ -56,31 +56,33 @@ impl IgnoreRule {
 }
 
 /// Returns the entries of `spec.ignore` of Flux.
-// RENAME: flux_ignore_rules
-pub(crate) fn ignored_by_flux(spec: &Value) -> Vec<IgnoreRule> {
+pub(crate) fn flux_ignore_rules(spec: &Value) -> Vec<IgnoreRule> {
     let parse_rule = |(index, entry): (usize, &Value)| {
-        IgnoreRule::parse(format!("spec.ignore[{index}]"), TargetSelector::of(entry.get("target")), entry, "paths")
+        IgnoreRule::parse(
+            format!("spec.ignore[{index}]"),
+            TargetSelector::from_target(entry.get("target")),
+            entry,
+            "paths",
+        )
     };
-    entries(spec, "ignore").map(parse_rule).collect()
+    enumerate_list(spec, "ignore").map(parse_rule).collect()
 }
 
 /// Returns the entries of `spec.ignoreDifferences` of Argo CD.
-// RENAME: application_ignore_rules
-pub(crate) fn ignored_here(spec: &Value) -> Vec<IgnoreRule> {
+pub(crate) fn application_ignore_rules(spec: &Value) -> Vec<IgnoreRule> {
     let parse_rule = |(index, entry): (usize, &Value)| {
         IgnoreRule::parse(
             format!("spec.ignoreDifferences[{index}]"),
-            TargetSelector::of_ignored(entry),
+            TargetSelector::from_ignore_differences(entry),
             entry,
             "jsonPointers",
         )
     };
-    entries(spec, "ignoreDifferences").map(parse_rule).collect()
+    enumerate_list(spec, "ignoreDifferences").map(parse_rule).collect()
 }
 
 /// Returns the rules in `argocd-cm`. Each key ends in `all` or in `<group>_<kind>`.
-// RENAME: global_ignore_rules
-pub(crate) fn ignored_everywhere(config_map: Option<&Value>) -> Vec<IgnoreRule> {
+pub(crate) fn global_ignore_rules(config_map: Option<&Value>) -> Vec<IgnoreRule> {
     let data =
         config_map.and_then(|config_map| config_map.get("data")).and_then(Value::as_object).into_iter().flatten();
     let parse_rule = |(key, text): (&String, &Value)| {
@@ -88,9 +90,9 @@ pub(crate) fn ignored_everywhere(config_map: Option<&Value>) -> Vec<IgnoreRule> 
         let (group, name) = kind.rsplit_once('_').unwrap_or(("", kind));
         let target = match kind {
             "all" => TargetSelector::All,
-            _ => TargetSelector::of_ignored(&serde_json::json!({"group": group, "kind": name})),
+            _ => TargetSelector::from_ignore_differences(&serde_json::json!({"group": group, "kind": name})),
         };
-        let entry = documents(text.as_str()?).ok().and_then(|mut all| all.pop()).unwrap_or(Value::Null);
+        let entry = parse_documents(text.as_str()?).ok().and_then(|mut all| all.pop()).unwrap_or(Value::Null);
         Some(IgnoreRule::parse(format!("argocd-cm: {key}"), target, &entry, "jsonPointers"))
     };
     data.filter_map(parse_rule).collect()
@@ -106,14 +108,13 @@ pub(crate) struct FilteredManifest {
 }
 
 /// Replaces the ignored fields of the manifest with their live values, so that the apply does not change them.
-// RENAME: apply_ignore_rules
-pub(crate) fn without_ignored(input: &ApplyInput<'_>) -> FilteredManifest {
+pub(crate) fn apply_ignore_rules(input: &ApplyInput<'_>) -> FilteredManifest {
     let mut sent = input.sent.clone();
     let mut skip_reason = None;
     let mut findings = Vec::new();
     let is_flux = input.controller.method.is_flux();
     let argo = &input.controller.argo;
-    let live_managers = managers(input.live).unwrap_or_default();
+    let live_managers = field_managers(input.live).unwrap_or_default();
     let ignored = if is_flux { &input.controller.flux.ignored } else { &argo.ignored };
     for rule in ignored.iter().filter(|rule| rule.may_apply_to(input.id)) {
         if rule.has_expressions {
@@ -155,7 +156,7 @@ mod tests {
         let unmodelled_fields = |options: &[&str]| {
             let ignored = json!([{"group": "*", "kind": "*", "jqPathExpressions": [".spec.size"]}, {"kind": "Secret"}]);
             let spec = json!({"ignoreDifferences": ignored, "syncPolicy": {"syncOptions": options}});
-            let settings = ArgoSettings::of(&json!({"metadata": {"name": "pxc"}, "spec": spec}), None);
+            let settings = ArgoSettings::from_application(&json!({"metadata": {"name": "pxc"}, "spec": spec}), None);
             settings.not_modelled.into_iter().map(|rule| rule.field).collect::<Vec<_>>()
         };
         assert_eq!(unmodelled_fields(&[]), Vec::<String>::new());
@@ -175,7 +176,7 @@ mod tests {
             "resource.exclusions": "- kinds: [a]",
         }});
         let spec = json!({"syncPolicy": {"syncOptions": ["RespectIgnoreDifferences=true"]}});
-        let settings = ArgoSettings::of(&json!({"metadata": {"name": "pxc"}, "spec": spec}), Some(&map));
+        let settings = ArgoSettings::from_application(&json!({"metadata": {"name": "pxc"}, "spec": spec}), Some(&map));
         let id = |version: &str, kind: &str| {
             crate::model::object::Object::new(json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x"}}))
                 .id

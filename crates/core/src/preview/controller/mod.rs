@@ -21,19 +21,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use self::owner::{ResolvedOwner, read, same_object};
+use self::owner::{ResolvedOwner, find_live_object, is_same_owner};
 use self::target::DeployTarget;
 use crate::model::finding::Finding;
-use crate::model::live::{Live, Reading, Trouble, Within};
+use crate::model::live::{LiveData, NamespaceSearch, ReadResult, RequestError};
 use crate::model::object::{Object, ObjectId};
-use crate::preview::api_server::managed_fields::managers;
-use crate::preview::argocd::global_config::{config_map, without_map};
+use crate::preview::api_server::managed_fields::field_managers;
+use crate::preview::argocd::global_config::{config_map_id, infer_global_settings};
 use crate::preview::argocd::settings::{ARGO_GROUP, ArgoSettings};
 use crate::preview::argocd::tracking::TRACKING_ID;
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize::{annotation, label};
 use crate::preview::flux::settings::{FLUX_GROUP, FluxSettings};
-use crate::preview::{ApplyMethod, Deployed};
+use crate::preview::{ApplyMethod, RootChange};
 
 /// The controller of one root, with its settings.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -45,7 +45,7 @@ pub struct RootController {
     pub owner: Option<String>,
     pub findings: Vec<Finding>,
     /// Why the live owner was not read. The settings are then those in Git, or unknown.
-    pub trouble: Option<Trouble>,
+    pub trouble: Option<RequestError>,
     /// Empty unless the owner is a Kustomization.
     pub(crate) flux: FluxSettings,
     /// Empty unless the owner is an Application.
@@ -56,9 +56,8 @@ pub struct RootController {
 impl RootController {
     /// Records the paths that the owner's manifest points to at the base and head commits.
     #[must_use]
-    // RENAME: with_git_owners
-    pub fn in_git(mut self, before: Option<&Value>, after: Option<&Value>) -> Self {
-        self.target.in_git(before, after);
+    pub fn with_git_owners(mut self, before: Option<&Value>, after: Option<&Value>) -> Self {
+        self.target.set_folders(before, after);
         self
     }
 
@@ -87,8 +86,11 @@ struct TrackedOwner {
 }
 
 /// Returns the objects that hold the controller's settings: the owner, its source or project, and `argocd-cm`.
-// RENAME: controller_objects_to_read
-pub fn controllers_wanted(root_change: &Deployed, git_owner: Option<&Value>, live: &Live) -> Vec<ObjectId> {
+pub fn controller_objects_to_read(
+    root_change: &RootChange,
+    git_owner: Option<&Value>,
+    live: &LiveData,
+) -> Vec<ObjectId> {
     let owner = git_owner.map(|owner| Object::new(owner.clone()));
     let tracked = find_tracked_owner(root_change, owner.as_ref(), live);
 
@@ -98,12 +100,12 @@ pub fn controllers_wanted(root_change: &Deployed, git_owner: Option<&Value>, liv
 
     let mut wanted = owner_ids.clone();
     for application in owner_ids.iter().filter(|id| id.group == ARGO_GROUP) {
-        wanted.push(config_map(application.namespace.as_deref()));
+        wanted.push(config_map_id(application.namespace.as_deref()));
     }
     if let Some(owner) = owner {
-        wanted.extend(FluxSettings::of(&owner.value).git_source().cloned());
+        wanted.extend(FluxSettings::from_kustomization(&owner.value).git_source().cloned());
         if owner.id.group == ARGO_GROUP {
-            wanted.push(ArgoSettings::of(&owner.value, None).project_id());
+            wanted.push(ArgoSettings::from_application(&owner.value, None).project_id());
         }
     }
     wanted.dedup();
@@ -111,11 +113,10 @@ pub fn controllers_wanted(root_change: &Deployed, git_owner: Option<&Value>, liv
 }
 
 /// Identifies the controller of a root. `forced` is the method that the user chose with `--controller`.
-// RENAME: find_controller
-pub fn controller(
+pub fn find_controller(
     git_owners: &[Value],
-    live: &Live,
-    root_change: &Deployed,
+    live: &LiveData,
+    root_change: &RootChange,
     forced: Option<ApplyMethod>,
 ) -> RootController {
     let owner =
@@ -130,10 +131,10 @@ pub fn controller(
         (None, tracked) => tracked,
     };
     let Some(id) = id else { return controller_without_owner(root_change, live, forced) };
-    let in_git = owner.filter(|owner| same_object(&owner.id, &id));
-    let owner_object = ResolvedOwner::of(live, &id, in_git.as_ref().map(|owner| &owner.value));
+    let in_git = owner.filter(|owner| is_same_owner(&owner.id, &id));
+    let owner_object = ResolvedOwner::resolve(live, &id, in_git.as_ref().map(|owner| &owner.value));
     let evidence = match (&in_git, &tracked) {
-        (_, Some(tracked)) if same_object(&tracked.id, &id) => format!("{} of the live objects", tracked.evidence),
+        (_, Some(tracked)) if is_same_owner(&tracked.id, &id) => format!("{} of the live objects", tracked.evidence),
         (Some(_), _) => "its path in Git".to_owned(),
         _ => "the live objects".to_owned(),
     };
@@ -158,8 +159,8 @@ fn is_candidate_owner(id: &ObjectId, forced: Option<ApplyMethod>) -> bool {
 fn controller_from_owner(
     owner_object: ResolvedOwner,
     id: &ObjectId,
-    root_change: &Deployed,
-    live: &Live,
+    root_change: &RootChange,
+    live: &LiveData,
 ) -> RootController {
     let is_known = owner_object.manifest.get("spec").is_some();
     let mut flux = FluxSettings::default();
@@ -168,14 +169,14 @@ fn controller_from_owner(
     // If the live owner could not be read, whether it prunes stays unknown.
     let is_prune_known = owner_object.trouble.is_none() && is_known;
     let method = if id.group == FLUX_GROUP {
-        flux = FluxSettings::of(&owner_object.manifest);
+        flux = FluxSettings::from_kustomization(&owner_object.manifest);
         if !is_prune_known {
             flux.prune = None;
         }
         ApplyMethod::Flux
     } else {
-        let global_config = read(live, &config_map(id.namespace.as_deref()));
-        argo = ArgoSettings::of(&owner_object.manifest, global_config.as_ref().ok().copied().flatten());
+        let global_config = find_live_object(live, &config_map_id(id.namespace.as_deref()));
+        argo = ArgoSettings::from_application(&owner_object.manifest, global_config.as_ref().ok().copied().flatten());
         if !is_prune_known {
             argo.prune = None;
         }
@@ -188,19 +189,19 @@ fn controller_from_owner(
             findings.push(Finding::note("owner-generated", message));
         }
         if let Err(error) = global_config {
-            findings.extend(without_map(&mut argo, &error, live_objects(git_objects(root_change), live)));
+            findings.extend(infer_global_settings(&mut argo, &error, live_objects(git_objects(root_change), live)));
         }
         let is_server_side = argo.has_option("ServerSideApply=true");
         if is_server_side { ApplyMethod::ArgoCdSsa } else { ApplyMethod::ArgoCd }
     };
     let why = owner_object.source.to_owned();
     let owner = Some(id.to_string());
-    let target = DeployTarget::of(&owner_object.manifest);
+    let target = DeployTarget::from_owner(&owner_object.manifest);
     RootController { method, why, owner, findings, trouble: owner_object.trouble, flux, argo, target }
 }
 
 /// Guesses the controller from the field managers of the live objects.
-fn controller_without_owner(root_change: &Deployed, live: &Live, forced: Option<ApplyMethod>) -> RootController {
+fn controller_without_owner(root_change: &RootChange, live: &LiveData, forced: Option<ApplyMethod>) -> RootController {
     let detected = live_objects(git_objects(root_change), live).find_map(method_from_managers);
     let (method, why) = match (forced, detected) {
         (Some(method), _) => (method, "asked for".to_owned()),
@@ -216,7 +217,7 @@ fn controller_without_owner(root_change: &Deployed, live: &Live, forced: Option<
 }
 
 fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
-    let managers = managers(value)?;
+    let managers = field_managers(value)?;
     let candidates = [(ApplyMethod::Flux, true), (ApplyMethod::ArgoCdSsa, true), (ApplyMethod::ArgoCd, false)];
     let has_manager = |(method, is_apply): &(ApplyMethod, bool)| {
         managers.iter().any(|manager| manager.name == method.field_manager() && manager.is_apply == *is_apply)
@@ -224,22 +225,25 @@ fn method_from_managers(value: &Value) -> Option<ApplyMethod> {
     candidates.into_iter().find(has_manager).map(|(method, _)| method)
 }
 
-fn git_objects(root_change: &Deployed) -> impl Iterator<Item = &Object> {
+fn git_objects(root_change: &RootChange) -> impl Iterator<Item = &Object> {
     root_change.before.iter().chain(&root_change.after)
 }
 
 /// Returns the live counterparts of `manifests`, ordered by ID.
-fn live_objects<'a>(manifests: impl Iterator<Item = &'a Object>, live: &'a Live) -> impl Iterator<Item = &'a Value> {
+fn live_objects<'a>(
+    manifests: impl Iterator<Item = &'a Object>,
+    live: &'a LiveData,
+) -> impl Iterator<Item = &'a Value> {
     let ids: BTreeSet<&ObjectId> = manifests.map(|object| &object.id).collect();
-    let within = |id: &ObjectId| if id.namespace.is_some() { Within::Its } else { Within::Any };
-    let readings: BTreeMap<&ObjectId, &Reading> =
-        ids.into_iter().flat_map(|id| live.any_version(id, within(id))).collect();
-    readings.into_values().filter_map(Reading::found)
+    let within = |id: &ObjectId| if id.namespace.is_some() { NamespaceSearch::Exact } else { NamespaceSearch::Any };
+    let readings: BTreeMap<&ObjectId, &ReadResult> =
+        ids.into_iter().flat_map(|id| live.find_in_any_version(id, within(id))).collect();
+    readings.into_values().filter_map(ReadResult::found)
 }
 
 /// Returns the owner that tracks the live objects of the base commit.
 /// If Git has no owner, the objects that the root is about to adopt count as well.
-fn find_tracked_owner(root_change: &Deployed, in_git: Option<&Object>, live: &Live) -> Option<TrackedOwner> {
+fn find_tracked_owner(root_change: &RootChange, in_git: Option<&Object>, live: &LiveData) -> Option<TrackedOwner> {
     let adopted = root_change.after.iter().filter(|_| in_git.is_none());
     live_objects(root_change.before.iter().chain(adopted), live).find_map(|value| {
         let name_label = format!("{FLUX_GROUP}/name");

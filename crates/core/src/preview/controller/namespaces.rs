@@ -5,21 +5,24 @@
 
 use serde_json::Value;
 
-use crate::model::live::Scope;
+use crate::model::live::ResourceScope;
 use crate::model::object::{Object, ObjectId};
 use crate::model::substitution::Substitution;
 
 /// Applies the namespace settings and variables of `owner`, a Kustomization or Application, to `objects`.
 /// An object whose kind has an unknown `scope` keeps the namespace that it has in Git, if any.
-// RENAME: resolve_namespaces
-pub fn placed(objects: Vec<Object>, owner: Option<&Value>, scope: &dyn Fn(&ObjectId) -> Option<Scope>) -> Vec<Object> {
+pub fn resolve_namespaces(
+    objects: Vec<Object>,
+    owner: Option<&Value>,
+    scope: &dyn Fn(&ObjectId) -> Option<ResourceScope>,
+) -> Vec<Object> {
     let text = |pointer: &str| owner?.pointer(pointer)?.as_str().filter(|text| !text.is_empty());
-    let substitution = owner.and_then(|owner| Substitution::of(owner.pointer("/spec/postBuild")?));
+    let substitution = owner.and_then(|owner| Substitution::from_post_build(owner.pointer("/spec/postBuild")?));
     let forced_namespace = text("/spec/targetNamespace");
     let default_namespace = text("/spec/destination/namespace");
     let resolve_namespace = |object: Object| match scope(&object.id) {
-        Some(Scope::Cluster) => with_namespace(object, None),
-        Some(Scope::Namespaced) => {
+        Some(ResourceScope::Cluster) => with_namespace(object, None),
+        Some(ResourceScope::Namespaced) => {
             let namespace =
                 forced_namespace.or(object.id.namespace.as_deref()).or(default_namespace).map(str::to_owned);
             with_namespace(object, namespace)
@@ -28,8 +31,8 @@ pub fn placed(objects: Vec<Object>, owner: Option<&Value>, scope: &dyn Fn(&Objec
     };
     let substitute_name = |mut object: Object| {
         if let Some(substitution) = &substitution {
-            object.id.name = substitution.text(&object.id.name);
-            object.id.namespace = object.id.namespace.map(|namespace| substitution.text(&namespace));
+            object.id.name = substitution.apply_to_str(&object.id.name);
+            object.id.namespace = object.id.namespace.map(|namespace| substitution.apply_to_str(&namespace));
         }
         object
     };
@@ -61,8 +64,9 @@ mod tests {
             Object::new(json!({"apiVersion": "v1", "kind": kind, "metadata": {"name": "x", "namespace": namespace}}))
         };
         let objects = vec![object("A", json!("own")), object("A", Value::Null), object("B", json!("odd"))];
-        let scope = |id: &ObjectId| Some(if id.kind == "A" { Scope::Namespaced } else { Scope::Cluster });
-        placed(objects, Some(owner), &scope).into_iter().map(|object| object.id.namespace).collect()
+        let scope =
+            |id: &ObjectId| Some(if id.kind == "A" { ResourceScope::Namespaced } else { ResourceScope::Cluster });
+        resolve_namespaces(objects, Some(owner), &scope).into_iter().map(|object| object.id.namespace).collect()
     }
 
     #[test]
@@ -80,7 +84,7 @@ mod tests {
     fn flux_fills_in_names() {
         let object = json!({"kind": "A", "metadata": {"name": "${APP}-db", "namespace": "${NS}"}});
         let owner = json!({"spec": {"postBuild": {"substitute": {"APP": "wiki"}}}});
-        let placed = placed(vec![Object::new(object)], Some(&owner), &|_| Some(Scope::Namespaced));
+        let placed = resolve_namespaces(vec![Object::new(object)], Some(&owner), &|_| Some(ResourceScope::Namespaced));
         assert_eq!(placed[0].id.to_string(), "A ${NS}/wiki-db");
     }
 }

@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use crate::model::finding::Finding;
-use crate::model::live::{Live, Reading, Reason, Trouble, Within};
+use crate::model::live::{ErrorReason, LiveData, NamespaceSearch, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 
 /// The best available manifest of an owner.
@@ -14,7 +14,7 @@ pub(crate) struct ResolvedOwner {
     /// Has only a name and namespace if neither the cluster nor Git provided the object.
     pub(crate) manifest: Value,
     /// Why the live object was not read.
-    pub(crate) trouble: Option<Trouble>,
+    pub(crate) trouble: Option<RequestError>,
     /// Where the manifest comes from, for display.
     pub(crate) source: &'static str,
     /// Set unless the manifest is the live one.
@@ -23,11 +23,10 @@ pub(crate) struct ResolvedOwner {
 
 impl ResolvedOwner {
     /// Returns the live owner if there is one, and otherwise the one in Git.
-    // RENAME: resolve
-    pub(crate) fn of(live: &Live, id: &ObjectId, in_git: Option<&Value>) -> Self {
+    pub(crate) fn resolve(live: &LiveData, id: &ObjectId, in_git: Option<&Value>) -> Self {
         let name_only = || serde_json::json!({"metadata": {"name": id.name, "namespace": id.namespace}});
         let manifest = in_git.cloned().unwrap_or_else(name_only);
-        let (source, finding, error) = match (read(live, id), in_git.is_some()) {
+        let (source, finding, error) = match (find_live_object(live, id), in_git.is_some()) {
             (Ok(Some(found)), _) => {
                 let source = "from the live object";
                 return Self { manifest: found.clone(), trouble: None, source, finding: None };
@@ -53,52 +52,53 @@ fn absent_finding(id: &ObjectId, consequence: &str) -> Finding {
     Finding::warn("owner-absent", format!("`{id}` is not in the cluster: {consequence}"))
 }
 
-fn unread_finding(id: &ObjectId, error: &Trouble, is_in_git: bool) -> Finding {
-    let why = &error.fact;
+fn unread_finding(id: &ObjectId, error: &RequestError, is_in_git: bool) -> Finding {
+    let why = &error.message;
     if !is_in_git {
         let message = format!("`{id}` was not read ({why}): pruning, suspension and options are not known");
         return Finding::warn("owner-not-read", message).hint("grant `get` on the controller's objects");
     }
     let message = format!("`{id}` was not read ({why}): assuming its settings from Git, the live ones may differ");
-    remark("owner-not-read", message, error)
+    read_error_finding("owner-not-read", message, error)
 }
 
 /// Reports an unread object: as a warning if the read failed, and as a note if it was not requested.
-// RENAME: read_error_finding
-pub(crate) fn remark(id: &'static str, message: String, error: &Trouble) -> Finding {
+pub(crate) fn read_error_finding(id: &'static str, message: String, error: &RequestError) -> Finding {
     let finding = if error.reason.is_failure() { Finding::warn } else { Finding::note };
     finding(id, message).optional_hint(error.hint.as_ref())
 }
 
 /// Returns whether two IDs can refer to the same owner. A missing namespace matches any namespace.
-// RENAME: is_same_owner
-pub(crate) fn same_object(id: &ObjectId, other: &ObjectId) -> bool {
+pub(crate) fn is_same_owner(id: &ObjectId, other: &ObjectId) -> bool {
     let have_namespaces = id.namespace.is_some() && other.namespace.is_some();
     (&id.group, &id.kind, &id.name) == (&other.group, &other.kind, &other.name)
         && (!have_namespaces || id.namespace == other.namespace)
 }
 
 /// Looks up a Flux or Argo CD object. Returns `Ok(None)` only if it is known not to exist.
-// RENAME: find_live_object
-pub(crate) fn read<'a>(live: &'a Live, id: &ObjectId) -> Result<Option<&'a Value>, Trouble> {
+pub(crate) fn find_live_object<'a>(live: &'a LiveData, id: &ObjectId) -> Result<Option<&'a Value>, RequestError> {
     // A missing namespace on either side matches any namespace.
     let candidates = match &id.namespace {
         Some(_) => {
             let without_namespace = ObjectId { namespace: None, ..id.clone() };
-            [live.any_version(id, Within::Its), live.any_version(&without_namespace, Within::Its)].concat()
+            [
+                live.find_in_any_version(id, NamespaceSearch::Exact),
+                live.find_in_any_version(&without_namespace, NamespaceSearch::Exact),
+            ]
+            .concat()
         }
-        None => live.any_version(id, Within::Any),
+        None => live.find_in_any_version(id, NamespaceSearch::Any),
     };
     let readings = || candidates.iter().map(|(_, reading)| *reading);
-    let found = readings().find_map(Reading::found);
+    let found = readings().find_map(ReadResult::found);
     let unread = readings().find_map(|reading| match reading {
-        Reading::Unread(error) => Some(error.clone()),
-        Reading::Found(_) | Reading::Absent(_) => None,
+        ReadResult::Unread(error) => Some(error.clone()),
+        ReadResult::Found(_) | ReadResult::Absent(_) => None,
     });
     match (found, unread) {
         (Some(found), _) => Ok(Some(found)),
         (None, Some(error)) => Err(error),
         (None, None) if readings().next().is_some() => Ok(None),
-        (None, None) => Err(Trouble::new(Reason::NotAsked, "not requested")),
+        (None, None) => Err(RequestError::new(ErrorReason::NotAsked, "not requested")),
     }
 }

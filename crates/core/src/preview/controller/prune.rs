@@ -5,12 +5,12 @@ use serde_json::Value;
 use super::RootController;
 use super::settings::OwnerName;
 use crate::model::finding::Finding;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{ObjectId, PXC_GROUP, PXC_KIND};
 use crate::preview::argocd::settings::SYNC_OPTIONS;
-use crate::preview::argocd::tracking::{INSTANCE_LABEL, TRACKING_ID, is_of};
+use crate::preview::argocd::tracking::{INSTANCE_LABEL, TRACKING_ID, names_application};
 use crate::preview::diff::normalize::{annotation, label};
-use crate::preview::flux::says;
+use crate::preview::flux::has_policy;
 use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::is_same;
 use crate::preview::phrases::{
@@ -24,12 +24,11 @@ pub(crate) enum PruneOutcome {
     /// The object stays, for the given reason.
     Kept(String),
     /// The outcome is unknown, for example because the controller's settings were not read.
-    Unsure(Trouble),
+    Unsure(RequestError),
 }
 
 /// Checks the object for protection from pruning first, and then the controller's prune setting.
-// RENAME: predict_pruning
-pub(crate) fn leaving(id: &ObjectId, live: &Value, controller: &RootController) -> PruneOutcome {
+pub(crate) fn predict_pruning(id: &ObjectId, live: &Value, controller: &RootController) -> PruneOutcome {
     let kept =
         if controller.method.is_flux() { kept_by_flux(id, live, controller) } else { kept_by_argo(live, controller) };
     let prune = if controller.method.is_flux() { controller.flux.prune } else { controller.argo.prune };
@@ -42,21 +41,21 @@ pub(crate) fn leaving(id: &ObjectId, live: &Value, controller: &RootController) 
     }
 }
 
-fn unknown_pruning_error(controller: &RootController) -> Trouble {
-    let why = controller.trouble.as_ref().map_or("not known", |error| error.fact.as_str());
-    let reason = controller.trouble.as_ref().map_or(Reason::NotAsked, |error| error.reason);
-    Trouble::new(reason, format!("whether the controller prunes is not known: its object was not read ({why})"))
+fn unknown_pruning_error(controller: &RootController) -> RequestError {
+    let why = controller.trouble.as_ref().map_or("not known", |error| error.message.as_str());
+    let reason = controller.trouble.as_ref().map_or(ErrorReason::NotAsked, |error| error.reason);
+    RequestError::new(reason, format!("whether the controller prunes is not known: its object was not read ({why})"))
         .hint("grant `get` on the controller's objects")
 }
 
 /// Returns why Flux does not delete an object.
 fn kept_by_flux(id: &ObjectId, live: &Value, controller: &RootController) -> Option<String> {
     for name in ["prune", "reconcile"] {
-        if says(live, name, "disabled") {
+        if has_policy(live, name, "disabled") {
             return Some(format!("`{FLUX_GROUP}/{name}: disabled` is on the live object"));
         }
     }
-    if says(live, "ssa", "Ignore") {
+    if has_policy(live, "ssa", "Ignore") {
         let version_caveat = "kustomize-controller before 1.8.5 deletes it all the same";
         return Some(format!("`{FLUX_GROUP}/ssa: Ignore` is on the live object; {version_caveat}"));
     }
@@ -88,15 +87,14 @@ fn kept_by_argo(live: &Value, controller: &RootController) -> Option<String> {
         }
     }
     let name = settings.name()?;
-    let by_annotation = annotation(live, TRACKING_ID).is_some_and(|tracking_id| is_of(tracking_id, name));
+    let by_annotation = annotation(live, TRACKING_ID).is_some_and(|tracking_id| names_application(tracking_id, name));
     let key = settings.tracking.by_label.as_deref().unwrap_or(INSTANCE_LABEL);
     let by_label = label(live, key) == Some(name);
     (!by_annotation && !by_label).then(|| format!("the live object is not tracked by `{name}`"))
 }
 
 /// Returns a warning if deleting this kind of object can lose data.
-// RENAME: data_loss_warning
-pub(crate) fn loss(id: &ObjectId) -> Option<Finding> {
+pub(crate) fn data_loss_warning(id: &ObjectId) -> Option<Finding> {
     let consequence = match (id.group.as_str(), id.kind.as_str()) {
         (PXC_GROUP, PXC_KIND) => CLUSTER_DELETED,
         ("", "PersistentVolumeClaim") => DATA_DELETED,

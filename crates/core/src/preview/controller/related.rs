@@ -2,28 +2,26 @@
 //! Argo CD `AppProject`, and `argocd-cm`.
 
 use super::RootController;
-use super::owner::read;
-use crate::model::live::{Live, Trouble};
+use super::owner::find_live_object;
+use crate::model::live::{LiveData, RequestError};
 use crate::model::object::ObjectId;
-use crate::preview::argocd::global_config::config_map;
+use crate::preview::argocd::global_config::config_map_id;
 
 /// Returns the `GitRepository` of a Kustomization, or the `AppProject` of an Application.
-// RENAME: related_object_to_read
-pub fn beside_wanted(controller: &RootController) -> Option<ObjectId> {
+pub fn related_object_to_read(controller: &RootController) -> Option<ObjectId> {
     controller.owner.as_ref()?;
     if controller.method.is_flux() { controller.flux.git_source().cloned() } else { Some(controller.argo.project_id()) }
 }
 
 /// Returns the first failure to read a related object that the prediction depends on.
-// RENAME: find_read_failure
-pub(crate) fn failure(controller: &RootController, live: &Live) -> Option<Trouble> {
+pub(crate) fn find_read_failure(controller: &RootController, live: &LiveData) -> Option<RequestError> {
     let is_argo = !controller.method.is_flux() && controller.owner.is_some();
-    let mut required: Vec<ObjectId> = beside_wanted(controller).into_iter().collect();
+    let mut required: Vec<ObjectId> = related_object_to_read(controller).into_iter().collect();
     if is_argo && controller.argo.respects_ignored() {
         let namespace = controller.argo.identity.as_ref().map(|application| application.namespace.as_str());
-        required.push(config_map(namespace));
+        required.push(config_map_id(namespace));
     }
-    required.iter().filter_map(|id| read(live, id).err()).find(|error| error.reason.is_failure())
+    required.iter().filter_map(|id| find_live_object(live, id).err()).find(|error| error.reason.is_failure())
 }
 
 #[cfg(test)]
@@ -32,22 +30,24 @@ mod tests {
 
     use super::*;
     use crate::model::finding::Level;
-    use crate::model::live::{Reading, Reason};
+    use crate::model::live::{ErrorReason, ReadResult};
     use crate::model::object::Object;
-    use crate::preview::controller::controller;
-    use crate::preview::fixtures::{application, applied, cluster, kustomization, live, options, root};
+    use crate::preview::controller::find_controller;
+    use crate::preview::fixtures::{
+        application, applied, changed_root, cluster, default_options, kustomization, live_state,
+    };
     use crate::preview::{ApplyMethod, RootPreview, preview};
 
     /// Previews a change of the cluster size while the object `unread` cannot be read.
-    fn preview_with_unread(owner: &Value, unread: ObjectId, reason: Reason) -> RootPreview {
+    fn preview_with_unread(owner: &Value, unread: ObjectId, reason: ErrorReason) -> RootPreview {
         let before = cluster(3, &json!({}));
         let after = cluster(4, &json!({}));
         let method = if owner["kind"] == "Kustomization" { ApplyMethod::Flux } else { ApplyMethod::ArgoCd };
-        let mut live = live(&[applied(&before, method)], owner.clone());
-        live.objects.insert(unread, Reading::Unread(Trouble::new(reason, "no").hint("mend")));
-        let root_change = root(&[&before], &[&after]);
-        let controller = controller(std::slice::from_ref(owner), &live, &root_change, None);
-        preview(&root_change, &controller, &live, &options())
+        let mut live = live_state(&[applied(&before, method)], owner.clone());
+        live.objects.insert(unread, ReadResult::Unread(RequestError::new(reason, "no").hint("mend")));
+        let root_change = changed_root(&[&before], &[&after]);
+        let controller = find_controller(std::slice::from_ref(owner), &live, &root_change, None);
+        preview(&root_change, &controller, &live, &default_options())
     }
 
     fn level_and_hint(preview: &RootPreview, id: &str) -> Option<(Level, Option<String>)> {
@@ -66,17 +66,17 @@ mod tests {
         for (owner, unread, finding) in [
             (&flux_owner, Object::new(source).id, "source-not-read"),
             (&application(&[]), Object::new(project).id, "windows-not-read"),
-            (&respecting, config_map(None), "ignored-not-read"),
+            (&respecting, config_map_id(None), "ignored-not-read"),
         ] {
             let hint = || Some("mend".to_owned());
-            for reason in [Reason::Forbidden, Reason::TimedOut, Reason::CannotTell] {
+            for reason in [ErrorReason::Forbidden, ErrorReason::TimedOut, ErrorReason::CannotTell] {
                 let preview = preview_with_unread(owner, unread.clone(), reason);
                 assert_eq!(
                     (preview.has_failure(), level_and_hint(&preview, finding)),
                     (true, Some((Level::Warn, hint())))
                 );
             }
-            let preview = preview_with_unread(owner, unread, Reason::NotAsked);
+            let preview = preview_with_unread(owner, unread, ErrorReason::NotAsked);
             assert_eq!(
                 (preview.has_failure(), level_and_hint(&preview, finding)),
                 (false, Some((Level::Note, hint())))
@@ -86,17 +86,20 @@ mod tests {
 
     #[test]
     fn reports_unread_ignore_rules_even_if_the_tracking_method_is_inferred() {
-        let preview = preview_with_unread(&application(&[]), config_map(None), Reason::Forbidden);
+        let preview = preview_with_unread(&application(&[]), config_map_id(None), ErrorReason::Forbidden);
         assert_eq!((preview.has_failure(), level_and_hint(&preview, "tracking-assumed")), (false, None));
         let message = |preview: &RootPreview| {
             let mut findings = preview.findings.iter().filter(|finding| finding.id == "ignored-not-read");
-            (findings.next().unwrap().fact.clone(), findings.count())
+            (findings.next().unwrap().message.clone(), findings.count())
         };
         let start =
             "`argocd-cm` was not read (no), so the differences that it ignores for all Applications are not known;";
         assert_eq!(message(&preview), (format!("{start} the sync resets those fields all the same"), 0));
-        let preview =
-            preview_with_unread(&application(&["RespectIgnoreDifferences=true"]), config_map(None), Reason::Forbidden);
+        let preview = preview_with_unread(
+            &application(&["RespectIgnoreDifferences=true"]),
+            config_map_id(None),
+            ErrorReason::Forbidden,
+        );
         assert_eq!(message(&preview), (format!("{start} the sync leaves those fields alone"), 0));
     }
 }

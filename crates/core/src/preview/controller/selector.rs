@@ -5,7 +5,7 @@
 use serde_json::Value;
 
 use crate::model::object::{Object, ObjectId};
-use crate::model::yaml::documents;
+use crate::model::yaml::parse_documents;
 
 /// The objects that a controller setting applies to.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,8 +36,7 @@ pub(crate) enum SelectorMatch {
 
 impl TargetSelector {
     /// Parses a Kustomize-style `target`. A missing or empty one selects every object.
-    // RENAME: from_target
-    pub(crate) fn of(target: Option<&Value>) -> Self {
+    pub(crate) fn from_target(target: Option<&Value>) -> Self {
         let Some(fields) = target.and_then(Value::as_object).filter(|fields| !fields.is_empty()) else {
             return Self::All;
         };
@@ -57,12 +56,11 @@ impl TargetSelector {
     /// Parses an entry of Argo CD's `ignoreDifferences`.
     ///
     /// Group and kind are globs, and a missing group means the core group. Name and namespace are optional and exact.
-    // RENAME: from_ignore_differences
-    pub(crate) fn of_ignored(entry: &Value) -> Self {
+    pub(crate) fn from_ignore_differences(entry: &Value) -> Self {
         let text = |name: &str| entry.get(name).and_then(Value::as_str).unwrap_or_default();
         let mut patterns = Vec::new();
         for field in ["group", "kind"] {
-            let Some(pattern) = of_glob(text(field)) else { return Self::Unsure };
+            let Some(pattern) = glob_to_regex(text(field)) else { return Self::Unsure };
             patterns.push(FieldPattern { field, pattern });
         }
         for field in ["name", "namespace"] {
@@ -74,13 +72,12 @@ impl TargetSelector {
     }
 
     /// Parses an entry of `patches`. Without a `target`, it selects the object that the patch itself names.
-    // RENAME: from_patch
-    pub(crate) fn of_patch(entry: &Value) -> Self {
+    pub(crate) fn from_patch(entry: &Value) -> Self {
         if entry.get("target").is_some() {
-            return Self::of(entry.get("target"));
+            return Self::from_target(entry.get("target"));
         }
         let text = entry.get("patch").and_then(Value::as_str).or(entry.as_str());
-        let parsed = text.map(|text| documents(text).unwrap_or_default());
+        let parsed = text.map(|text| parse_documents(text).unwrap_or_default());
         match parsed.as_deref() {
             None => Self::from_patch_body(entry),
             Some([patch]) => Self::from_patch_body(patch),
@@ -124,8 +121,7 @@ impl TargetSelector {
 }
 
 /// Converts a glob to a regular expression. Returns `None` if it uses more than `*` and `?`.
-// RENAME: glob_to_regex
-pub(crate) fn of_glob(glob: &str) -> Option<String> {
+pub(crate) fn glob_to_regex(glob: &str) -> Option<String> {
     if glob.contains(['[', '{', '\\', '!']) {
         return None;
     }
@@ -140,12 +136,11 @@ fn match_field(FieldPattern { field, pattern }: &FieldPattern, id: &ObjectId) ->
         "namespace" => id.namespace.as_deref().unwrap_or_default(),
         _ => id.name.as_str(),
     };
-    if pattern == "*" { SelectorMatch::Yes } else { fits(pattern, value) }
+    if pattern == "*" { SelectorMatch::Yes } else { match_regex(pattern, value) }
 }
 
 /// Matches the whole of `text` against a regular expression.
-// RENAME: match_regex
-pub(crate) fn fits(pattern: &str, text: &str) -> SelectorMatch {
+pub(crate) fn match_regex(pattern: &str, text: &str) -> SelectorMatch {
     match regex::Regex::new(&format!("^(?:{pattern})$")) {
         _ if pattern == text => SelectorMatch::Yes,
         Ok(pattern) if pattern.is_match(text) => SelectorMatch::Yes,
@@ -162,13 +157,13 @@ mod tests {
     #[test]
     fn matches_by_pattern_and_stays_unsure_about_labels() {
         let id = Object::new(json!({"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "keys-a"}})).id;
-        let match_target = |target: Value| TargetSelector::of(Some(&target)).matches(&id);
+        let match_target = |target: Value| TargetSelector::from_target(Some(&target)).matches(&id);
         assert_eq!(match_target(json!({"kind": "Secret", "name": "keys-.*"})), SelectorMatch::Yes);
         assert_eq!(match_target(json!({"kind": "Secret", "name": "keys"})), SelectorMatch::No);
         assert_eq!(match_target(json!({"labelSelector": "a=b"})), SelectorMatch::Unsure);
         let patch = json!({"patch": "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: x\n"});
-        assert_eq!(TargetSelector::of_patch(&patch).matches(&id), SelectorMatch::No);
-        assert_eq!(TargetSelector::of_patch(&json!({"patch": "- op: add"})).matches(&id), SelectorMatch::Unsure);
+        assert_eq!(TargetSelector::from_patch(&patch).matches(&id), SelectorMatch::No);
+        assert_eq!(TargetSelector::from_patch(&json!({"patch": "- op: add"})).matches(&id), SelectorMatch::Unsure);
     }
 
     #[test]
@@ -177,7 +172,7 @@ mod tests {
             let metadata = json!({"name": "x.y", "namespace": namespace});
             Object::new(json!({"apiVersion": version, "kind": "Thing", "metadata": metadata})).id
         };
-        let selector = |patch: &str| TargetSelector::of_patch(&json!({"patch": patch}));
+        let selector = |patch: &str| TargetSelector::from_patch(&json!({"patch": patch}));
         let named =
             selector("# first a remark\nmetadata: {namespace: pxc, name: x.y}\nkind: 'Thing'\napiVersion: a.org/v1\n");
         assert_eq!(named.matches(&id("a.org/v1", "pxc")), SelectorMatch::Yes);
@@ -199,7 +194,7 @@ mod tests {
             Object::new(json!({"apiVersion": version, "kind": kind, "metadata": {"name": "x.y", "namespace": "pxc"}}))
                 .id
         };
-        let selector = |entry: Value| TargetSelector::of_ignored(&entry);
+        let selector = |entry: Value| TargetSelector::from_ignore_differences(&entry);
         let core = selector(json!({"kind": "Secret"}));
         assert_eq!(core.matches(&id("v1", "Secret")), SelectorMatch::Yes);
         assert_eq!(core.matches(&id("a.org/v1", "Secret")), SelectorMatch::No);

@@ -36,21 +36,18 @@ impl UnmodelledSetting {
 }
 
 /// Returns the strings in a JSON array.
-// RENAME: string_list
-pub(crate) fn strings(value: Option<&Value>) -> Vec<String> {
+pub(crate) fn string_list(value: Option<&Value>) -> Vec<String> {
     let items = value.and_then(Value::as_array).into_iter().flatten();
     items.filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
 /// Returns the entries of a JSON object that have string values.
-// RENAME: string_map
-pub(crate) fn texts(value: Option<&Value>) -> BTreeMap<String, String> {
+pub(crate) fn string_map(value: Option<&Value>) -> BTreeMap<String, String> {
     let fields = value.and_then(Value::as_object).into_iter().flatten();
     fields.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
 }
 
 /// Enumerates the items of the array `parent[name]`.
-// RENAME: enumerate_list
-pub(crate) fn entries<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = (usize, &'a Value)> {
+pub(crate) fn enumerate_list<'a>(parent: &'a Value, name: &str) -> impl Iterator<Item = (usize, &'a Value)> {
     parent.get(name).and_then(Value::as_array).into_iter().flatten().enumerate()
 }

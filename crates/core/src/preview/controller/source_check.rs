@@ -6,17 +6,17 @@ use serde_json::Value;
 
 use super::RootController;
 use super::git_source::{FollowedSource, Revision};
-use super::owner::remark;
+use super::owner::read_error_finding;
 use crate::model::finding::Finding;
 use crate::model::git_address::GitAddress;
-use crate::model::live::{Absence, Live, Reading, Reason, Trouble};
+use crate::model::live::{Absence, ErrorReason, LiveData, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::model::shell::{is_safe_operand, operand};
+use crate::model::shell::{is_safe_operand, quoted_operand};
 use crate::model::url::without_user;
 use crate::preview::argocd::settings::HydratorBranches;
 use crate::preview::phrases::{MERGING_INTO, SUSPENDED, UNTIL_FOLLOWED};
-use crate::preview::{Action, ApplyMethod, Basis, Merged, ObjectPreview};
+use crate::preview::{ApplyMethod, Basis, MergeTarget, ObjectAction, ObjectPreview};
 use crate::suggestion::SuggestedCommand;
 
 /// How the controller's Git source relates to the target of the merge.
@@ -30,8 +30,12 @@ pub(crate) enum SourceCheck {
 }
 
 /// Compares the controller's Git source with the target of the merge.
-// RENAME: check_source
-pub(crate) fn following(controller: &RootController, root: &RepoPath, live: &Live, merged: &Merged) -> SourceCheck {
+pub(crate) fn check_source(
+    controller: &RootController,
+    root: &RepoPath,
+    live: &LiveData,
+    merged: &MergeTarget,
+) -> SourceCheck {
     let (origin, obstacle) = match controller.method {
         ApplyMethod::Flux => match controller.flux.source.as_ref().map(|source| read_flux_source(source, live)) {
             Some(Ok((origin, obstacle))) => (Some(origin), obstacle),
@@ -58,7 +62,7 @@ pub(crate) fn following(controller: &RootController, root: &RepoPath, live: &Liv
     if !origin.revision.differs_from(merged.branch.as_deref(), merged.is_default) {
         return SourceCheck::Matches(obstacle);
     }
-    let revision = origin.revision.words();
+    let revision = origin.revision.describe();
     let branch = merged.branch.as_ref().map_or_else(|| "a branch".to_owned(), |branch| format!("`{branch}`"));
     let message = format!("`{owner}` follows {revision}{MERGING_INTO}{branch}{UNTIL_FOLLOWED}");
     SourceCheck::OtherRevision(Finding::warn("owner-follows-other", message))
@@ -74,21 +78,21 @@ fn staging_finding(branches: &HydratorBranches) -> Finding {
 }
 
 fn suspended_finding(source: &ObjectId) -> Finding {
-    let names = operand(&source.name).zip(source.namespace.as_deref().and_then(operand));
+    let names = quoted_operand(&source.name).zip(source.namespace.as_deref().and_then(quoted_operand));
     let hint = names.map(|(name, namespace)| format!("flux resume source git {name} --namespace {namespace}"));
     Finding::warn("suspended", format!("`{source}`{SUSPENDED}")).optional_hint(hint)
 }
 
 /// Returns the URL and revision of a Flux source, with a warning if it is suspended.
 /// The error is a finding that explains why they are unknown.
-fn read_flux_source(source: &ObjectId, live: &Live) -> Result<(FollowedSource, Option<Finding>), Finding> {
+fn read_flux_source(source: &ObjectId, live: &LiveData) -> Result<(FollowedSource, Option<Finding>), Finding> {
     if source.kind != "GitRepository" {
         let message = format!("it is built from `{source}`: a merge takes effect only once that is updated from Git");
         return Err(Finding::note("source-not-git", message));
     }
     let unread = |why: &str| format!("the revision that it follows is not known: `{source}` was not read ({why})");
     match live.objects.get(source) {
-        Some(Reading::Found(found)) => {
+        Some(ReadResult::Found(found)) => {
             let origin = FollowedSource {
                 address: found.pointer("/spec/url").and_then(Value::as_str).map(str::to_owned),
                 revision: Revision::from_flux_ref(found.pointer("/spec/ref").unwrap_or(&Value::Null)),
@@ -96,14 +100,14 @@ fn read_flux_source(source: &ObjectId, live: &Live) -> Result<(FollowedSource, O
             let is_suspended = found.pointer("/spec/suspend") == Some(&Value::Bool(true));
             Ok((origin, is_suspended.then(|| suspended_finding(source))))
         }
-        Some(Reading::Absent(Absence::Kind)) => {
+        Some(ReadResult::Absent(Absence::Kind)) => {
             Err(Finding::note("source-not-read", unread("the API server does not know this kind")))
         }
-        Some(Reading::Absent(_)) => {
+        Some(ReadResult::Absent(_)) => {
             let message = format!("`{source}` is not in the cluster: nothing is applied without it");
             Err(Finding::warn("source-absent", message))
         }
-        Some(Reading::Unread(error)) => Err(remark("source-not-read", unread(&error.fact), error)),
+        Some(ReadResult::Unread(error)) => Err(read_error_finding("source-not-read", unread(&error.message), error)),
         None => Err(Finding::note("source-not-read", unread("not requested"))),
     }
 }
@@ -116,8 +120,7 @@ fn is_other_repository(address: &str, known: &[String]) -> bool {
 }
 
 /// Discards the predicted effects if the merge does not, or may not, reach the controller.
-// RENAME: discard_unreached_effects
-pub(crate) fn settle(source: &SourceCheck, objects: &mut [ObjectPreview]) {
+pub(crate) fn discard_unreached_effects(source: &SourceCheck, objects: &mut [ObjectPreview]) {
     let may_be_mirror = match source {
         SourceCheck::Matches(_) => return,
         SourceCheck::OtherRevision(_) => false,
@@ -125,7 +128,7 @@ pub(crate) fn settle(source: &SourceCheck, objects: &mut [ObjectPreview]) {
     };
     for object in objects {
         let has_failed = object.trouble.as_ref().is_some_and(|error| error.reason.is_failure());
-        object.action = if may_be_mirror || has_failed { Action::CannotTell } else { Action::Unchanged };
+        object.action = if may_be_mirror || has_failed { ObjectAction::CannotTell } else { ObjectAction::Unchanged };
         object.basis = Basis::Nothing;
         object.effective.clear();
         object.findings.clear();
@@ -136,7 +139,7 @@ pub(crate) fn settle(source: &SourceCheck, objects: &mut [ObjectPreview]) {
         }
         if !has_failed {
             let why = "whether it applies this repository is not known";
-            object.trouble = may_be_mirror.then(|| Trouble::new(Reason::Undecided, why));
+            object.trouble = may_be_mirror.then(|| RequestError::new(ErrorReason::Undecided, why));
         }
     }
 }

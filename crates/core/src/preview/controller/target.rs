@@ -29,22 +29,19 @@ pub(crate) struct DeployTarget {
 
 impl DeployTarget {
     /// Reads the target cluster. The folders stay unknown until `set_folders` is called.
-    // RENAME: from_owner
-    pub(crate) fn of(owner: &Value) -> Self {
+    pub(crate) fn from_owner(owner: &Value) -> Self {
         Self { cluster: target_cluster(owner), ..Self::default() }
     }
 
     /// Reads the folders from the owner's manifests at the base and head commits.
-    // RENAME: set_folders
-    pub(crate) fn in_git(&mut self, before: Option<&Value>, after: Option<&Value>) {
+    pub(crate) fn set_folders(&mut self, before: Option<&Value>, after: Option<&Value>) {
         self.before = before.map(source_folders).unwrap_or_default();
         self.after = after.map(source_folders).unwrap_or_default();
     }
 
     /// Returns whether two owners certainly deploy to different clusters.
     /// Names are unique within a cluster, so the same name with different folders also implies two clusters.
-    // RENAME: is_other_cluster
-    pub(crate) fn is_apart(&self, other: &Self, same_owner_name: bool) -> bool {
+    pub(crate) fn is_other_cluster(&self, other: &Self, same_owner_name: bool) -> bool {
         let folders_differ = are_disjoint(&self.before, &other.before) || are_disjoint(&self.after, &other.after);
         clusters_differ(&self.cluster, &other.cluster) || (same_owner_name && folders_differ)
     }
@@ -55,8 +52,7 @@ fn clusters_differ(first: &ClusterSettings, second: &ClusterSettings) -> bool {
 }
 
 /// Returns whether a `live` owner only shares its name with the one in Git: its folders or target cluster differ.
-// RENAME: is_different_owner
-pub fn is_elsewhere(base: &Value, live: &Value) -> bool {
+pub fn is_different_owner(base: &Value, live: &Value) -> bool {
     are_disjoint(&source_folders(base), &source_folders(live))
         || clusters_differ(&target_cluster(base), &target_cluster(live))
 }
@@ -68,8 +64,8 @@ fn are_disjoint(first: &[String], second: &[String]) -> bool {
 
 fn source_folders(owner: &Value) -> Vec<String> {
     match Object::new(owner.clone()).id.group.as_str() {
-        FLUX_GROUP => FluxSettings::of(owner).path.into_iter().collect(),
-        ARGO_GROUP => ArgoSettings::of(owner, None).sources.into_iter().map(|(path, _)| path).collect(),
+        FLUX_GROUP => FluxSettings::from_kustomization(owner).path.into_iter().collect(),
+        ARGO_GROUP => ArgoSettings::from_application(owner, None).sources.into_iter().map(|(path, _)| path).collect(),
         _ => Vec::new(),
     }
 }

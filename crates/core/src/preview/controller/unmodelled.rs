@@ -11,15 +11,14 @@ use crate::model::finding::Finding;
 use crate::model::object::ObjectId;
 use crate::preview::identity::is_built_in;
 use crate::preview::phrases::CHANGES_AFTER_BUILD;
-use crate::preview::schema::Node;
+use crate::preview::schema::SchemaNode;
 
 fn settings(controller: &RootController) -> &[UnmodelledSetting] {
     if controller.method.is_flux() { &controller.flux.not_modelled } else { &controller.argo.not_modelled }
 }
 
 /// Lists the settings that may change an object, for display.
-// RENAME: settings_affecting
-pub(crate) fn touching(id: &ObjectId, value: &Value, controller: &RootController) -> Option<String> {
+pub(crate) fn settings_affecting(id: &ObjectId, value: &Value, controller: &RootController) -> Option<String> {
     let touches = |setting: &&UnmodelledSetting| {
         setting.target.matches(id) != SelectorMatch::No && (!setting.only_images || has_containers(value))
     };
@@ -37,8 +36,12 @@ pub(crate) fn touching(id: &ObjectId, value: &Value, controller: &RootController
 /// Explains why `RespectIgnoreDifferences=true` may make the sync of this object fail.
 ///
 /// Argo CD patches custom resources using their schema, and fails on a map of objects (observed on 3.2.0).
-// RENAME: possible_sync_failure
-pub(crate) fn failing(id: &ObjectId, value: &Value, controller: &RootController, node: &Node) -> Option<String> {
+pub(crate) fn possible_sync_failure(
+    id: &ObjectId,
+    value: &Value,
+    controller: &RootController,
+    node: &SchemaNode,
+) -> Option<String> {
     let is_respected = !controller.method.is_flux() && controller.argo.respects_ignored();
     let is_affected = is_respected && !is_built_in(id) && holds_map_of_objects(value, node);
     let why = "`RespectIgnoreDifferences=true` and a custom resource with a map of objects: Argo CD may fail the whole sync \
@@ -47,11 +50,11 @@ pub(crate) fn failing(id: &ObjectId, value: &Value, controller: &RootController,
 }
 
 /// Returns whether `value` contains a map from arbitrary keys to objects, such as `spec.backup.storages`.
-fn holds_map_of_objects(value: &Value, node: &Node) -> bool {
+fn holds_map_of_objects(value: &Value, node: &SchemaNode) -> bool {
     let Value::Object(fields) = value else { return false };
     let has_arbitrary_keys = node.values().is_some();
     fields.iter().any(|(key, child)| {
-        (has_arbitrary_keys && !node.names(key) && child.is_object()) || holds_map_of_objects(child, node.field(key))
+        (has_arbitrary_keys && !node.declares(key) && child.is_object()) || holds_map_of_objects(child, node.field(key))
     })
 }
 
@@ -76,8 +79,7 @@ pub(crate) fn findings(controller: &RootController) -> Vec<Finding> {
 }
 
 /// Returns whether a setting may change the names of objects.
-// RENAME: may_rename_objects
-pub(crate) fn renames(controller: &RootController) -> bool {
+pub(crate) fn may_rename_objects(controller: &RootController) -> bool {
     settings(controller).iter().any(|setting| !setting.only_images)
 }
 
@@ -86,11 +88,11 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::model::live::Reason;
+    use crate::model::live::ErrorReason;
     use crate::model::object::Object;
-    use crate::preview::fixtures::{applied, kustomization, live, options, previewed, root};
-    use crate::preview::schema::Schema;
-    use crate::preview::{Action, ApplyMethod};
+    use crate::preview::fixtures::{applied, changed_root, default_options, kustomization, live_state, run_preview};
+    use crate::preview::schema::KindSchema;
+    use crate::preview::{ApplyMethod, ObjectAction};
 
     #[test]
     fn outcome_is_unknown_for_objects_that_flux_decrypts() {
@@ -109,13 +111,14 @@ mod tests {
             }
             let before = thing(1, is_encrypted);
             let after = thing(2, is_encrypted);
-            let live = live(&[applied(&before, ApplyMethod::Flux)], owner);
-            let preview = previewed(&root(&[&before], &[&after]), &live, ApplyMethod::Flux, &options());
+            let live = live_state(&[applied(&before, ApplyMethod::Flux)], owner);
+            let preview =
+                run_preview(&changed_root(&[&before], &[&after]), &live, ApplyMethod::Flux, &default_options());
             let object = &preview.objects[0];
             let expected = if decrypts && is_encrypted {
-                (Action::CannotTell, Some(Reason::NotModelled))
+                (ObjectAction::CannotTell, Some(ErrorReason::NotModelled))
             } else {
-                (Action::Change, None)
+                (ObjectAction::Change, None)
             };
             assert_eq!((object.action, object.trouble.as_ref().map(|error| error.reason)), expected);
         }
@@ -128,7 +131,7 @@ mod tests {
                 "metadata": {"name": "db", "labels": {"a": "b"}}, "spec": {"backup": backup, "pxc": {"size": 3}}})
         };
         let id = Object::new(cluster(json!({}))).id;
-        let schema = Schema::embedded(&id, Some("1.20.0")).unwrap();
+        let schema = KindSchema::embedded(&id, Some("1.20.0")).unwrap();
         let holds = |backup: Value| holds_map_of_objects(&cluster(backup), &schema.root);
         assert!(holds(json!({"storages": {"a": {"type": "s3"}}})));
         assert!(!holds(json!({"storages": {}, "image": "x"})));

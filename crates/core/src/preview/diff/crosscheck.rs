@@ -4,16 +4,16 @@
 
 use serde_json::Value;
 
-use super::field_path::{FieldPath, related, within};
-use super::normalize::comparable;
+use super::field_path::{FieldPath, is_within, pointers_overlap};
+use super::normalize::normalized;
 use crate::model::finding::Finding;
 use crate::preview::api_server::builtin;
-use crate::preview::api_server::managed_fields::item_step;
+use crate::preview::api_server::managed_fields::item_key;
 use crate::preview::object::prediction::ApplyInput;
 use crate::preview::phrases::{CHANGES_MORE, LACKS_TRACKING, OWNED_BY_ANOTHER, REVERTS, WILL_NOT_CHANGE};
 use crate::preview::redaction::PreviewRedactor;
-use crate::preview::schema::{ListMerge, Node};
-use crate::preview::{Change, ObjectPreview};
+use crate::preview::schema::{ListMerge, SchemaNode};
+use crate::preview::{FieldChange, ObjectPreview};
 
 /// Longer values are truncated in findings.
 const MAX_VALUE_CHARS: usize = 60;
@@ -36,25 +36,26 @@ impl Crosscheck<'_> {
     pub(crate) fn findings(&self) -> Vec<Finding> {
         let ineffective = self.preview.intended.iter().filter(|change| !self.takes_effect(change));
         let why = self.skip_reason.unwrap_or(OWNED_BY_ANOTHER);
-        let finding =
-            |change: &Change| Finding::warn("intended-vanishes", format!("`{}`{WILL_NOT_CHANGE}{why}", change.path));
+        let finding = |change: &FieldChange| {
+            Finding::warn("intended-vanishes", format!("`{}`{WILL_NOT_CHANGE}{why}", change.path))
+        };
         ineffective.map(finding).chain(self.unintended_changes()).chain(self.missing_tracking_finding()).collect()
     }
 
     /// Returns whether the predicted object reflects an intended change.
-    fn takes_effect(&self, change: &Change) -> bool {
+    fn takes_effect(&self, change: &FieldChange) -> bool {
         let path = FieldPath::parse(&change.pointer);
         let found = path.get(&self.predicted).filter(|value| !value.is_null());
-        let mut sent = comparable(self.input.sent);
-        builtin::defaulted(self.input.id, self.input.schema, &mut sent);
+        let mut sent = normalized(self.input.sent);
+        builtin::apply_defaults(self.input.id, self.input.schema, &mut sent);
         let wanted = path.get(&sent).filter(|value| !value.is_null());
         match (wanted, found) {
             (None, None) => true,
             (Some(wanted), Some(found)) => {
-                let node = self.input.schema.root.at(path.steps());
+                let node = self.input.schema.root.descendant(path.steps());
                 let dropped =
                     change.before.as_ref().map(|before| removed_items(before, wanted, node)).unwrap_or_default();
-                holds(wanted, found, node) && !dropped.iter().any(|item| contains_item(found, item, node))
+                is_subset(wanted, found, node) && !dropped.iter().any(|item| contains_item(found, item, node))
             }
             (Some(_), None) => false,
             (None, Some(found)) => !change.before.as_ref().is_some_and(|before| any_part_remains(before, found)),
@@ -62,10 +63,10 @@ impl Crosscheck<'_> {
     }
 
     /// Returns whether a manual change is still there after the apply.
-    fn survives(&self, drift: &Change) -> bool {
+    fn survives(&self, drift: &FieldChange) -> bool {
         let path = FieldPath::parse(&drift.pointer);
         match (&drift.after, path.get(&self.predicted)) {
-            (Some(edited), Some(found)) => holds(edited, found, self.input.schema.root.at(path.steps())),
+            (Some(edited), Some(found)) => is_subset(edited, found, self.input.schema.root.descendant(path.steps())),
             (edited, found) => edited.is_none() && found.is_none(),
         }
     }
@@ -73,17 +74,21 @@ impl Crosscheck<'_> {
     /// Warns about effective changes that revert drift or have no counterpart in Git.
     fn unintended_changes(&self) -> Vec<Finding> {
         let ObjectPreview { intended, drift, effective, .. } = self.preview;
-        let reverted: Vec<&Change> = drift.iter().filter(|drift| !self.survives(drift)).collect();
+        let reverted: Vec<&FieldChange> = drift.iter().filter(|drift| !self.survives(drift)).collect();
         let mut findings = Vec::new();
         for change in effective.iter().filter(|change| !is_tracking_only(change, &self.tracking_pointers)) {
-            let drifted = reverted.iter().find(|drift| related(&drift.pointer, &change.pointer));
-            let is_intended = intended.iter().any(|intended| related(&intended.pointer, &change.pointer));
+            let drifted = reverted.iter().find(|drift| pointers_overlap(&drift.pointer, &change.pointer));
+            let is_intended = intended.iter().any(|intended| pointers_overlap(&intended.pointer, &change.pointer));
             let mut masked = change.clone();
-            self.redactor.change(self.input.id, &mut masked);
-            let description =
-                format!("{} {} → {}", change.path, shown(masked.before.as_ref()), shown(masked.after.as_ref()));
+            self.redactor.redact_change(self.input.id, &mut masked);
+            let description = format!(
+                "{} {} → {}",
+                change.path,
+                format_value(masked.before.as_ref()),
+                format_value(masked.after.as_ref())
+            );
             let message = match drifted {
-                Some(Change { by: Some(by), .. }) => format!("{REVERTS}{description} ({by})"),
+                Some(FieldChange { by: Some(by), .. }) => format!("{REVERTS}{description} ({by})"),
                 Some(_) => format!("{REVERTS}{description}"),
                 None if is_intended => continue,
                 None => format!("{CHANGES_MORE}{description}"),
@@ -96,7 +101,7 @@ impl Crosscheck<'_> {
     /// Notes the tracking labels and annotations that the apply has to add.
     fn missing_tracking_finding(&self) -> Option<Finding> {
         let is_missing =
-            |change: &&Change| is_tracking_only(change, &self.tracking_pointers) && change.before.is_none();
+            |change: &&FieldChange| is_tracking_only(change, &self.tracking_pointers) && change.before.is_none();
         let missing = self.preview.effective.iter().filter(is_missing).map(|change| format!("`{}`", change.path));
         let missing: Vec<String> = missing.collect();
         (!missing.is_empty()).then(|| Finding::note("marks-missing", format!("{LACKS_TRACKING}{}", missing.join(", "))))
@@ -114,38 +119,37 @@ fn any_part_remains(before: &Value, found: &Value) -> bool {
 }
 
 /// Returns whether `found` contains all of `wanted`. Maps and non-atomic lists may have additional entries.
-// RENAME: is_subset
-pub(crate) fn holds(wanted: &Value, found: &Value, node: &Node) -> bool {
+pub(crate) fn is_subset(wanted: &Value, found: &Value, node: &SchemaNode) -> bool {
     match (wanted, found) {
         (Value::Object(wanted), Value::Object(fields)) => wanted.iter().all(|(key, value)| {
-            value.is_null() || fields.get(key).is_some_and(|found| holds(value, found, node.field(key)))
+            value.is_null() || fields.get(key).is_some_and(|found| is_subset(value, found, node.field(key)))
         }),
-        (Value::Array(wanted), Value::Array(_)) if node.list != ListMerge::Atomic => wanted
+        (Value::Array(wanted), Value::Array(_)) if node.server_merge != ListMerge::Atomic => wanted
             .iter()
-            .all(|item| find_item(found, item, node).is_some_and(|found| holds(item, found, node.element()))),
-        _ => node.same(wanted, found),
+            .all(|item| find_item(found, item, node).is_some_and(|found| is_subset(item, found, node.element()))),
+        _ => node.are_equivalent(wanted, found),
     }
 }
 
 /// Returns the items of a non-atomic list that are in `before` but not in `wanted`.
-fn removed_items(before: &Value, wanted: &Value, node: &Node) -> Vec<Value> {
-    let items = before.as_array().filter(|_| node.list != ListMerge::Atomic).into_iter().flatten();
+fn removed_items(before: &Value, wanted: &Value, node: &SchemaNode) -> Vec<Value> {
+    let items = before.as_array().filter(|_| node.server_merge != ListMerge::Atomic).into_iter().flatten();
     items.filter(|item| !contains_item(wanted, item, node)).cloned().collect()
 }
 
-fn contains_item(list: &Value, item: &Value, node: &Node) -> bool {
+fn contains_item(list: &Value, item: &Value, node: &SchemaNode) -> bool {
     find_item(list, item, node).is_some()
 }
 
 /// Finds the item of a non-atomic list that has the same merge key as `item`.
-fn find_item<'a>(list: &'a Value, item: &Value, node: &Node) -> Option<&'a Value> {
-    let step = item_step(item, &node.list)?;
-    list.as_array()?.iter().find(|other| item_step(other, &node.list).as_ref() == Some(&step))
+fn find_item<'a>(list: &'a Value, item: &Value, node: &SchemaNode) -> Option<&'a Value> {
+    let step = item_key(item, &node.server_merge)?;
+    list.as_array()?.iter().find(|other| item_key(other, &node.server_merge).as_ref() == Some(&step))
 }
 
 /// Returns whether a change affects only tracking labels or annotations.
-fn is_tracking_only(change: &Change, tracking_pointers: &[String]) -> bool {
-    let is_tracking = |pointer: &str| tracking_pointers.iter().any(|mark| within(pointer, mark));
+fn is_tracking_only(change: &FieldChange, tracking_pointers: &[String]) -> bool {
+    let is_tracking = |pointer: &str| tracking_pointers.iter().any(|mark| is_within(pointer, mark));
     let path = FieldPath::parse(&change.pointer);
     let has_only_tracking = |value: &Option<Value>| match value {
         Some(Value::Object(fields)) => fields.keys().all(|key| is_tracking(&path.child(key).pointer())),
@@ -156,8 +160,7 @@ fn is_tracking_only(change: &Change, tracking_pointers: &[String]) -> bool {
 }
 
 /// Formats a value for a finding, truncating it if necessary.
-// RENAME: format_value
-pub(crate) fn shown(value: Option<&Value>) -> String {
+pub(crate) fn format_value(value: Option<&Value>) -> String {
     let text = match value {
         None => return "none".to_owned(),
         Some(Value::String(text)) => text.clone(),

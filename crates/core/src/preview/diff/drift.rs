@@ -4,16 +4,16 @@
 
 use serde_json::Value;
 
-use super::crosscheck::holds;
+use super::crosscheck::is_subset;
 use super::field_path::FieldPath;
-use super::normalize::{comparable, last_applied};
-use super::{change, differences};
+use super::normalize::{last_applied, normalized};
+use super::{change_at, differences};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::builtin;
 use crate::preview::api_server::builtin::TABLES;
-use crate::preview::api_server::managed_fields::{FieldManager, managers};
-use crate::preview::schema::{Schema, SchemaSource};
-use crate::preview::{ApplyMethod, Change, Unsure};
+use crate::preview::api_server::managed_fields::{FieldManager, field_managers};
+use crate::preview::schema::{KindSchema, SchemaSource};
+use crate::preview::{ApplyMethod, FieldChange, UnsureField};
 
 /// The field that scaling an object writes.
 const REPLICAS: &str = "/spec/replicas";
@@ -21,9 +21,9 @@ const REPLICAS: &str = "/spec/replicas";
 /// The drift of one object.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub(crate) struct Drift {
-    pub(crate) changes: Vec<Change>,
+    pub(crate) changes: Vec<FieldChange>,
     /// Fields that could be either a default or a manual change.
-    pub(crate) unsure: Vec<Unsure>,
+    pub(crate) unsure: Vec<UnsureField>,
 }
 
 /// Attributes the fields of a live object to their managers.
@@ -35,12 +35,17 @@ struct Attribution<'a> {
 }
 
 /// Returns the drift of one object. `before` is the manifest that the controller sent for the base commit.
-// RENAME: detect_drift
-pub(crate) fn drift(id: &ObjectId, before: &Value, live: &Value, schema: &Schema, method: ApplyMethod) -> Drift {
+pub(crate) fn detect_drift(
+    id: &ObjectId,
+    before: &Value,
+    live: &Value,
+    schema: &KindSchema,
+    method: ApplyMethod,
+) -> Drift {
     let mut expected = before.clone();
-    builtin::defaulted(id, schema, &mut expected);
-    let found = differences(&comparable(&expected), &comparable(live), &schema.root);
-    let managers = managers(live);
+    builtin::apply_defaults(id, schema, &mut expected);
+    let found = differences(&normalized(&expected), &normalized(live), &schema.root);
+    let managers = field_managers(live);
     let controller_name = method.field_manager();
     let mut drift = Drift::default();
     for difference in found {
@@ -56,13 +61,13 @@ pub(crate) fn drift(id: &ObjectId, before: &Value, live: &Value, schema: &Schema
             (Some(managers), Some(before)) if before.is_array() && is_live_superset(before, &difference, schema) => {
                 let attribution = Attribution { managers, controller_name };
                 if attribution.has_manual_edit(&path) {
-                    drift.changes.push(Change { by: attribution.last_writer(&path), ..difference });
+                    drift.changes.push(FieldChange { by: attribution.last_writer(&path), ..difference });
                 }
             }
             (managers, Some(_)) => {
                 let managers = managers.as_deref().unwrap_or_default();
                 let by = Attribution { managers, controller_name }.last_writer(&path);
-                drift.changes.push(Change { by, ..difference });
+                drift.changes.push(FieldChange { by, ..difference });
             }
         }
     }
@@ -70,10 +75,10 @@ pub(crate) fn drift(id: &ObjectId, before: &Value, live: &Value, schema: &Schema
 }
 
 /// Returns whether the live value contains everything that Git specifies.
-fn is_live_superset(before: &Value, difference: &Change, schema: &Schema) -> bool {
+fn is_live_superset(before: &Value, difference: &FieldChange, schema: &KindSchema) -> bool {
     let path = FieldPath::parse(&difference.pointer);
-    let node = schema.root.at(path.steps());
-    difference.after.as_ref().is_some_and(|after| holds(before, after, node))
+    let node = schema.root.descendant(path.steps());
+    difference.after.as_ref().is_some_and(|after| is_subset(before, after, node))
 }
 
 impl Attribution<'_> {
@@ -112,7 +117,7 @@ impl Attribution<'_> {
     }
 
     /// Collects manual additions at a `path` that Git lacks. A subtree with only manual edits is one change.
-    fn collect_additions(self, path: &FieldPath, value: &Value, changes: &mut Vec<Change>) {
+    fn collect_additions(self, path: &FieldPath, value: &Value, changes: &mut Vec<FieldChange>) {
         let is_person = |manager: &&FieldManager| self.is_manual_editor(manager, path);
         let touches = |manager: &&FieldManager| manager.fields.touches(path.steps());
         let mut editors = self.managers.iter().filter(is_person).filter(touches).peekable();
@@ -127,13 +132,13 @@ impl Attribution<'_> {
                     self.collect_additions(&path.child(key), child, changes);
                 }
             }
-            _ => changes.push(Change { by: self.last_writer(path), ..change(path, None, Some(value.clone())) }),
+            _ => changes.push(FieldChange { by: self.last_writer(path), ..change_at(path, None, Some(value.clone())) }),
         }
     }
 }
 
 /// Classifies a field that only the live object has, when `managedFields` is not available.
-fn classify_without_managers(difference: Change, live: &Value, schema: &Schema, drift: &mut Drift) {
+fn classify_without_managers(difference: FieldChange, live: &Value, schema: &KindSchema, drift: &mut Drift) {
     let last = last_applied(live);
     let path = FieldPath::parse(&difference.pointer);
     let is_sent = last.as_ref().is_some_and(|last| path.get(last).is_some());
@@ -141,7 +146,7 @@ fn classify_without_managers(difference: Change, live: &Value, schema: &Schema, 
     match last {
         Some(_) if is_sent => {}
         Some(_) if schema.source != SchemaSource::Unknown => drift.changes.push(difference),
-        _ => drift.unsure.push(Unsure {
+        _ => drift.unsure.push(UnsureField {
             pointer: difference.pointer,
             path: difference.path,
             why: "only the cluster has it: a default or a manual change (`metadata.managedFields` would show which)"
@@ -170,7 +175,7 @@ mod tests {
             {"manager": "manager", "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
             {"manager": "manager", "operation": "Update", "subresource": "status", "fieldsV1": {"f:status": {}}},
         ]}});
-        let found = drift(&id(), &before, &live, &Schema::unknown(), ApplyMethod::Flux);
+        let found = detect_drift(&id(), &before, &live, &KindSchema::unknown(), ApplyMethod::Flux);
         let summary: Vec<(&str, Option<&str>)> =
             found.changes.iter().map(|difference| (difference.path.as_str(), difference.by.as_deref())).collect();
         let by = Some("kubectl-edit, 2026-11-20");
@@ -185,7 +190,7 @@ mod tests {
                 {"manager": name, "operation": "Update", "fieldsV1": {"f:spec": {"f:made": {}}}},
                 {"manager": name, "operation": "Update", "subresource": subresource, "fieldsV1": {}},
             ]}});
-            drift(&id(), &json!({"spec": {}}), &live, &Schema::unknown(), ApplyMethod::Flux).changes.len()
+            detect_drift(&id(), &json!({"spec": {}}), &live, &KindSchema::unknown(), ApplyMethod::Flux).changes.len()
         };
         let counts = |name| [drift_with(name, "status"), drift_with(name, "scale"), drift_with(name, "")];
         assert_eq!(counts("some-operator"), [0, 1, 1]);
@@ -203,7 +208,8 @@ mod tests {
                 {"manager": "k9s", "operation": "Update", "fieldsV1": {"f:spec": {"f:paused": {}}}},
                 {"manager": "kustomize-controller", "operation": "Apply", "fieldsV1": {"f:spec": {}}},
             ]}});
-            let drift = drift(&id(), &json!({"spec": {"x": null}}), &live, &Schema::unknown(), ApplyMethod::Flux);
+            let drift =
+                detect_drift(&id(), &json!({"spec": {"x": null}}), &live, &KindSchema::unknown(), ApplyMethod::Flux);
             drift.changes.into_iter().map(|difference| difference.path).collect::<Vec<_>>()
         };
         assert_eq!(drift_with("scale"), ["spec.paused"]);
@@ -215,7 +221,7 @@ mod tests {
     fn without_managers_an_added_field_is_unsure_and_a_changed_one_is_drift() {
         let before = json!({"spec": {"a": 1}});
         let live = json!({"spec": {"a": 2, "b": 3}});
-        let found = drift(&id(), &before, &live, &Schema::unknown(), ApplyMethod::Flux);
+        let found = detect_drift(&id(), &before, &live, &KindSchema::unknown(), ApplyMethod::Flux);
         assert_eq!(found.changes.iter().map(|difference| difference.path.as_str()).collect::<Vec<_>>(), ["spec.a"]);
         assert_eq!(found.unsure.iter().map(|difference| difference.path.as_str()).collect::<Vec<_>>(), ["spec.b"]);
     }

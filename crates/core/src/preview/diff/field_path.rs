@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::model::object::below;
+use crate::model::object::child_pointer;
 
 /// The keys that lead from the top of an object to a field. A key may contain dots and slashes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,7 +28,7 @@ impl FieldPath {
 
     /// Returns the RFC 6901 pointer.
     pub(crate) fn pointer(&self) -> String {
-        self.0.iter().fold(String::new(), |pointer, step| below(&pointer, step))
+        self.0.iter().fold(String::new(), |pointer, step| child_pointer(&pointer, step))
     }
 
     /// Formats the path for display: `spec.backup.storages.minio-b`, `metadata.annotations[a.b/c]`.
@@ -82,14 +82,12 @@ pub(crate) fn is_empty(value: &Value) -> bool {
 }
 
 /// Returns whether two JSON pointers are equal, or one is below the other.
-// RENAME: pointers_overlap
-pub(crate) fn related(first: &str, second: &str) -> bool {
-    within(first, second) || within(second, first)
+pub(crate) fn pointers_overlap(first: &str, second: &str) -> bool {
+    is_within(first, second) || is_within(second, first)
 }
 
 /// Returns whether the JSON pointer `inner` is equal to `outer` or below it.
-// RENAME: is_within
-pub(crate) fn within(inner: &str, outer: &str) -> bool {
+pub(crate) fn is_within(inner: &str, outer: &str) -> bool {
     inner.strip_prefix(outer).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
@@ -121,7 +119,7 @@ mod tests {
 
     #[test]
     fn a_field_is_related_to_its_parts_and_not_to_its_neighbours() {
-        assert!(related("/spec/a", "/spec/a/b") && related("/spec/a/b", "/spec/a"));
-        assert!(!related("/spec/a", "/spec/ab"));
+        assert!(pointers_overlap("/spec/a", "/spec/a/b") && pointers_overlap("/spec/a/b", "/spec/a"));
+        assert!(!pointers_overlap("/spec/a", "/spec/ab"));
     }
 }

@@ -11,21 +11,20 @@ use serde_json::{Value, json};
 
 use self::field_path::FieldPath;
 use crate::model::object::ObjectId;
-use crate::preview::Change;
+use crate::preview::FieldChange;
 use crate::preview::identity::is_built_in;
-use crate::preview::schema::Node;
+use crate::preview::schema::SchemaNode;
 
 /// Returns the fields that differ in meaning. For example, the quantities `1Gi` and `1024Mi` are equal.
-pub(crate) fn differences(before: &Value, after: &Value, node: &Node) -> Vec<Change> {
+pub(crate) fn differences(before: &Value, after: &Value, node: &SchemaNode) -> Vec<FieldChange> {
     let mut changes = Vec::new();
-    compare(before, after, node, &FieldPath::default(), &Node::same, &mut changes);
+    compare(before, after, node, &FieldPath::default(), &SchemaNode::are_equivalent, &mut changes);
     changes
 }
 
 /// Returns the fields that differ once the API server has stored them.
 /// It normalizes quantities in built-in kinds, but keeps their spelling in custom resources.
-// RENAME: stored_differences
-pub(crate) fn stored(id: &ObjectId, before: &Value, after: &Value, node: &Node) -> Vec<Change> {
+pub(crate) fn stored_differences(id: &ObjectId, before: &Value, after: &Value, node: &SchemaNode) -> Vec<FieldChange> {
     if is_built_in(id) {
         return differences(before, after, node);
     }
@@ -38,10 +37,10 @@ pub(crate) fn stored(id: &ObjectId, before: &Value, after: &Value, node: &Node) 
 fn compare(
     before: &Value,
     after: &Value,
-    node: &Node,
+    node: &SchemaNode,
     path: &FieldPath,
-    is_same: &dyn Fn(&Node, &Value, &Value) -> bool,
-    changes: &mut Vec<Change>,
+    is_same: &dyn Fn(&SchemaNode, &Value, &Value) -> bool,
+    changes: &mut Vec<FieldChange>,
 ) {
     if is_same(node, before, after) {
         return;
@@ -60,19 +59,17 @@ fn compare(
         _ => {
             // Null counts as absent.
             let present = |value: &Value| Some(value.clone()).filter(|value| !value.is_null());
-            changes.push(change(path, present(before), present(after)));
+            changes.push(change_at(path, present(before), present(after)));
         }
     }
 }
 
-// RENAME: change_at
-pub(crate) fn change(path: &FieldPath, before: Option<Value>, after: Option<Value>) -> Change {
-    Change { pointer: path.pointer(), path: path.dotted(), before, after, by: None }
+pub(crate) fn change_at(path: &FieldPath, before: Option<Value>, after: Option<Value>) -> FieldChange {
+    FieldChange { pointer: path.pointer(), path: path.dotted(), before, after, by: None }
 }
 
 /// Strips an object down to its type, name and namespace. Creations and deletions are compared with this.
-// RENAME: identity_only
-pub(crate) fn bare(value: &Value) -> Value {
+pub(crate) fn identity_only(value: &Value) -> Value {
     let metadata = json!({"name": value["metadata"]["name"], "namespace": value["metadata"]["namespace"]});
     json!({"apiVersion": value["apiVersion"], "kind": value["kind"], "metadata": metadata})
 }
@@ -80,14 +77,14 @@ pub(crate) fn bare(value: &Value) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::preview::schema::Schema;
+    use crate::preview::schema::KindSchema;
     use serde_json::json;
 
     #[test]
     fn an_added_part_is_one_field_and_a_list_is_one_field() {
         let before = json!({"spec": {"a": 1, "list": [1], "gone": {"x": 1}}});
         let after = json!({"spec": {"a": 1, "list": [1, 2], "new": {"y": {"z": 1}}, "none": null}});
-        let changes = differences(&before, &after, &Schema::unknown().root);
+        let changes = differences(&before, &after, &KindSchema::unknown().root);
         let summary: Vec<(&str, bool, bool)> = changes
             .iter()
             .map(|change| (change.path.as_str(), change.before.is_some(), change.after.is_some()))

@@ -10,8 +10,7 @@ use crate::redact::is_secret;
 pub(crate) const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
 /// Returns a copy without generated fields such as `status`, and with a Secret's `stringData` folded into `data`.
-// RENAME: normalized
-pub(crate) fn comparable(value: &Value) -> Value {
+pub(crate) fn normalized(value: &Value) -> Value {
     let mut value = value.clone();
     for (pointer, generated) in &TABLES.generated {
         if let Some(fields) = value.pointer_mut(pointer).and_then(Value::as_object_mut) {
@@ -37,12 +36,11 @@ pub(crate) fn fold_string_data(value: &mut Value) {
     let Some(data) = data.as_object_mut() else { return };
     for (key, text) in texts {
         let text = text.as_str().map_or_else(|| text.to_string(), str::to_owned);
-        data.insert(key, Value::from(encoded(text.as_bytes())));
+        data.insert(key, Value::from(encode_base64(text.as_bytes())));
     }
 }
 
-// RENAME: encode_base64
-pub(crate) fn encoded(bytes: &[u8]) -> String {
+pub(crate) fn encode_base64(bytes: &[u8]) -> String {
     use base64::Engine as _;
     base64::engine::general_purpose::STANDARD.encode(bytes)
 }

@@ -5,14 +5,14 @@
 use std::collections::HashSet;
 
 use crate::model::finding::Finding;
-use crate::model::object::{Key, ObjectId};
+use crate::model::object::{ObjectId, UnversionedKey};
 use crate::preview::controller::unmodelled;
-use crate::preview::{Deployed, RootController};
+use crate::preview::{RootChange, RootController};
 
 /// Returns the inventory entries that are in neither commit, or nothing if the inventory is not comparable with Git.
 pub(crate) fn stale_objects<'a>(
     in_git: &'a [ObjectId],
-    root_change: &Deployed,
+    root_change: &RootChange,
     controller: &'a RootController,
 ) -> impl Iterator<Item = &'a ObjectId> {
     let is_comparable = controller.method.is_flux() && incomparable_reason(root_change, controller).is_none();
@@ -23,18 +23,18 @@ fn entries_missing_from_git<'a>(
     in_git: &'a [ObjectId],
     controller: &'a RootController,
 ) -> impl Iterator<Item = &'a ObjectId> {
-    let in_git: HashSet<Key<&str>> = in_git.iter().map(ObjectId::key).collect();
+    let in_git: HashSet<UnversionedKey<&str>> = in_git.iter().map(ObjectId::key).collect();
     controller.flux.inventory.iter().flatten().filter(move |id| !in_git.contains(&id.key()))
 }
 
 /// Returns why the inventory cannot be compared with the objects of this root, if it cannot.
-fn incomparable_reason(root_change: &Deployed, controller: &RootController) -> Option<&'static str> {
+fn incomparable_reason(root_change: &RootChange, controller: &RootController) -> Option<&'static str> {
     if controller.flux.is_inventory_unclear {
         Some("it has entries in an unknown format")
     } else if controller.flux.path.as_deref() != Some(root_change.path.as_str()) {
         // A Kustomization for a parent folder also lists the objects of other roots.
         Some("`spec.path` is not this root")
-    } else if unmodelled::renames(controller) {
+    } else if unmodelled::may_rename_objects(controller) {
         Some("settings that leeward does not evaluate may change names")
     } else if controller.flux.substitution.is_some() {
         Some("`spec.postBuild` may change names")
@@ -46,7 +46,7 @@ fn incomparable_reason(root_change: &Deployed, controller: &RootController) -> O
 /// Notes that Flux may prune objects that the preview omits, because the inventory is not comparable with Git.
 pub(crate) fn omitted_objects_finding(
     in_git: &[ObjectId],
-    root_change: &Deployed,
+    root_change: &RootChange,
     controller: &RootController,
 ) -> Option<Finding> {
     let may_prune = controller.method.is_flux() && controller.flux.prune != Some(false);
@@ -72,7 +72,9 @@ mod tests {
     use serde_json::{Value, json};
 
     use crate::preview::ApplyMethod;
-    use crate::preview::fixtures::{applied, cluster, kustomization, live, options, previewed, root};
+    use crate::preview::fixtures::{
+        applied, changed_root, cluster, default_options, kustomization, live_state, run_preview,
+    };
 
     #[test]
     fn reports_an_inventory_that_cannot_be_compared_with_git() {
@@ -83,13 +85,14 @@ mod tests {
             let entries = ids.map(|id| json!({"id": id, "v": "v1"}));
             owner["status"] = json!({"inventory": {"entries": entries}});
             change(&mut owner);
-            let live = live(&[applied(&manifest, ApplyMethod::Flux)], owner);
-            let preview = previewed(&root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &options());
+            let live = live_state(&[applied(&manifest, ApplyMethod::Flux)], owner);
+            let preview =
+                run_preview(&changed_root(&[&manifest], &[&manifest]), &live, ApplyMethod::Flux, &default_options());
             let messages: Vec<String> = preview
                 .findings
                 .iter()
                 .filter(|finding| finding.id == "inventory-not-shown")
-                .map(|finding| finding.fact.clone())
+                .map(|finding| finding.message.clone())
                 .collect();
             (preview.objects.len(), messages)
         };

@@ -11,13 +11,15 @@ use serde_json::Value;
 
 use self::settings::FLUX_GROUP;
 use crate::preview::ApplyMethod;
-use crate::preview::api_server::managed_fields::{FieldManager, managers};
+use crate::preview::api_server::managed_fields::{FieldManager, field_managers};
 use crate::preview::api_server::server_side_apply::FieldOwnership;
-use crate::preview::controller::ignore_rules::{FilteredManifest, without_ignored};
-use crate::preview::diff::field_path::within;
-use crate::preview::diff::normalize::{LAST_APPLIED, annotation, comparable, label};
-use crate::preview::diff::stored;
-use crate::preview::object::prediction::{ApplyInput, Prediction, server_side, without_managers};
+use crate::preview::controller::ignore_rules::{FilteredManifest, apply_ignore_rules};
+use crate::preview::diff::field_path::is_within;
+use crate::preview::diff::normalize::{LAST_APPLIED, annotation, label, normalized};
+use crate::preview::diff::stored_differences;
+use crate::preview::object::prediction::{
+    ApplyInput, Prediction, predict_without_managers, simulate_server_side_apply,
+};
 
 const MANAGER: &str = ApplyMethod::Flux.field_manager();
 /// Annotations that Flux removes from a live object before applying it.
@@ -25,8 +27,7 @@ const REMOVED_ANNOTATIONS: [&str; 3] =
     [LAST_APPLIED, "kustomize.toolkit.fluxcd.io/checksum", "fluxcd.io/sync-checksum"];
 
 /// Returns whether the label or annotation `kustomize.toolkit.fluxcd.io/<name>` is `wanted`, ignoring case.
-// RENAME: has_policy
-pub(crate) fn says(value: &Value, name: &str, wanted: &str) -> bool {
+pub(crate) fn has_policy(value: &Value, name: &str, wanted: &str) -> bool {
     let key = format!("{FLUX_GROUP}/{name}");
     let matches = |text: Option<&str>| text.is_some_and(|text| text.eq_ignore_ascii_case(wanted));
     matches(label(value, &key)) || matches(annotation(value, &key))
@@ -37,19 +38,21 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
     if let Some(why) = exclusion_reason(input) {
         return Prediction::skipped(input.live, why);
     }
-    let FilteredManifest { sent, skip_reason, findings } = without_ignored(input);
-    let is_merge = says(input.sent, "ssa", "Merge") || says(input.live, "ssa", "Merge");
+    let FilteredManifest { sent, skip_reason, findings } = apply_ignore_rules(input);
+    let is_merge = has_policy(input.sent, "ssa", "Merge") || has_policy(input.live, "ssa", "Merge");
     let mut live = input.live.clone();
     let is_cleaned = !is_merge && remove_annotations(&mut live);
     let input = &ApplyInput { live: &live, ..*input };
 
-    let Some(managers) = managers(input.live) else { return without_managers(input, &sent) };
-    let dry_run_ownership = FieldOwnership::of(&managers, |manager| manager.is_apply && manager.name == MANAGER);
+    let Some(managers) = field_managers(input.live) else { return predict_without_managers(input, &sent) };
+    let dry_run_ownership =
+        FieldOwnership::from_managers(&managers, |manager| manager.is_apply && manager.name == MANAGER);
     let is_controller =
         |manager: &FieldManager| (manager.is_apply && manager.name == MANAGER) || (!is_merge && is_taken_over(manager));
     let takes_over = managers.iter().any(|manager| !is_merge && is_taken_over(manager));
-    let value = server_side(input, &sent, &FieldOwnership::of(&managers, is_controller));
-    let mut predicted = Prediction::of(input, value, server_side(input, &sent, &dry_run_ownership));
+    let value = simulate_server_side_apply(input, &sent, &FieldOwnership::from_managers(&managers, is_controller));
+    let mut predicted =
+        Prediction::with_defaults(input, value, simulate_server_side_apply(input, &sent, &dry_run_ownership));
     predicted.skip_reason = skip_reason;
     predicted.findings = findings;
     if !is_cleaned && !takes_over && !detects_change(input, &predicted.value) {
@@ -62,18 +65,18 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
 
 /// Returns whether a label or annotation tells Flux not to apply the object.
 pub(crate) fn is_excluded(value: &Value) -> bool {
-    says(value, "reconcile", "disabled") || says(value, "ssa", "Ignore")
+    has_policy(value, "reconcile", "disabled") || has_policy(value, "ssa", "Ignore")
 }
 
 fn exclusion_reason(input: &ApplyInput<'_>) -> Option<String> {
     for (name, wanted) in [("reconcile", "disabled"), ("ssa", "Ignore")] {
         for (value, side) in [(input.sent, "in Git"), (input.live, "on the live object")] {
-            if says(value, name, wanted) {
+            if has_policy(value, name, wanted) {
                 return Some(format!("`{FLUX_GROUP}/{name}: {wanted}` {side}: Flux does not apply it"));
             }
         }
     }
-    let is_create_only = says(input.sent, "ssa", "IfNotPresent");
+    let is_create_only = has_policy(input.sent, "ssa", "IfNotPresent");
     is_create_only.then(|| format!("`{FLUX_GROUP}/ssa: IfNotPresent`: Flux does not apply it again once it exists"))
 }
 
@@ -97,9 +100,10 @@ fn remove_annotations(live: &mut Value) -> bool {
 /// Returns whether Flux detects a change. Within `metadata`, it only compares labels and annotations.
 fn detects_change(input: &ApplyInput<'_>, predicted: &Value) -> bool {
     let is_compared = |pointer: &str| {
-        let is_label_or_annotation = within(pointer, "/metadata/labels") || within(pointer, "/metadata/annotations");
-        is_label_or_annotation || !within(pointer, "/metadata")
+        let is_label_or_annotation =
+            is_within(pointer, "/metadata/labels") || is_within(pointer, "/metadata/annotations");
+        is_label_or_annotation || !is_within(pointer, "/metadata")
     };
-    let changes = stored(input.id, &comparable(input.live), &comparable(predicted), &input.schema.root);
+    let changes = stored_differences(input.id, &normalized(input.live), &normalized(predicted), &input.schema.root);
     changes.iter().any(|change| is_compared(&change.pointer))
 }

@@ -9,9 +9,9 @@ use serde_json::Value;
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
 use crate::model::substitution::Substitution;
-use crate::preview::controller::ignore_rules::{IgnoreRule, ignored_by_flux};
+use crate::preview::controller::ignore_rules::{IgnoreRule, flux_ignore_rules};
 use crate::preview::controller::selector::TargetSelector;
-use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, entries, strings, texts};
+use crate::preview::controller::settings::{OwnerName, UnmodelledSetting, enumerate_list, string_list, string_map};
 
 /// The API group of the kind, and the prefix of the labels and annotations.
 pub(crate) const FLUX_GROUP: &str = "kustomize.toolkit.fluxcd.io";
@@ -59,8 +59,7 @@ impl FluxSettings {
         self.source.as_ref().filter(|source| source.kind == "GitRepository")
     }
 
-    // RENAME: from_kustomization
-    pub(crate) fn of(owner: &Value) -> Self {
+    pub(crate) fn from_kustomization(owner: &Value) -> Self {
         let spec = owner.get("spec").unwrap_or(&Value::Null);
         let text = |pointer: &str| owner.pointer(pointer).and_then(Value::as_str).filter(|text| !text.is_empty());
         let name = text("/metadata/name").map(str::to_owned);
@@ -71,18 +70,18 @@ impl FluxSettings {
             listed.and_then(|listed| listed.iter().map(parse_inventory_entry).collect());
         Self {
             source: spec.get("sourceRef").and_then(|reference| parse_source_ref(reference, &namespace)),
-            depends_on: entries(spec, "dependsOn")
+            depends_on: enumerate_list(spec, "dependsOn")
                 .filter_map(|(_, reference)| parse_dependency(reference, &namespace))
                 .collect(),
             identity: name.map(|name| OwnerName { name, namespace }),
             is_suspended: spec.get("suspend") == Some(&Value::Bool(true)),
             prune: Some(spec.get("prune") == Some(&Value::Bool(true))),
             force: spec.get("force") == Some(&Value::Bool(true)),
-            labels: texts(spec.pointer("/commonMetadata/labels")),
-            annotations: texts(spec.pointer("/commonMetadata/annotations")),
-            ignored: ignored_by_flux(spec),
-            substitution: spec.get("postBuild").and_then(Substitution::of),
-            build_metadata: strings(spec.get("buildMetadata"))
+            labels: string_map(spec.pointer("/commonMetadata/labels")),
+            annotations: string_map(spec.pointer("/commonMetadata/annotations")),
+            ignored: flux_ignore_rules(spec),
+            substitution: spec.get("postBuild").and_then(Substitution::from_post_build),
+            build_metadata: string_list(spec.get("buildMetadata"))
                 .iter()
                 .filter_map(|option| build_annotation(option))
                 .collect(),
@@ -125,8 +124,8 @@ fn normalize_path(path: &str) -> Option<String> {
 fn unmodelled_settings(spec: &Value) -> Vec<UnmodelledSetting> {
     let mut settings = Vec::new();
     for name in ["patches", "patchesJson6902", "patchesStrategicMerge"] {
-        for (index, entry) in entries(spec, name) {
-            let target = TargetSelector::of_patch(entry);
+        for (index, entry) in enumerate_list(spec, name) {
+            let target = TargetSelector::from_patch(entry);
             settings.push(UnmodelledSetting::new(format!("spec.{name}[{index}]"), target));
         }
     }
@@ -186,9 +185,11 @@ mod tests {
 
     #[test]
     fn lists_unmodelled_settings() {
-        let settings = FluxSettings::of(&json!({"metadata": {"name": "pxc", "namespace": "flux-system"}, "spec": {
-            "prune": true, "patches": [{"target": {"kind": "Secret"}, "patch": "x"}], "namePrefix": "", "images": [{}],
-        }}));
+        let settings = FluxSettings::from_kustomization(
+            &json!({"metadata": {"name": "pxc", "namespace": "flux-system"}, "spec": {
+                "prune": true, "patches": [{"target": {"kind": "Secret"}, "patch": "x"}], "namePrefix": "", "images": [{}],
+            }}),
+        );
         let fields: Vec<&str> = settings.not_modelled.iter().map(|setting| setting.field.as_str()).collect();
         assert_eq!(fields, ["spec.patches[0]", "spec.images"]);
         assert_eq!((settings.prune, settings.is_suspended, settings.inventory), (Some(true), false, None));
@@ -199,7 +200,7 @@ mod tests {
         let parse = |path: &str, ids: &[&str]| {
             let entries: Vec<Value> = ids.iter().map(|id| json!({"id": id, "v": "v1"})).collect();
             let owner = json!({"spec": {"path": path}, "status": {"inventory": {"entries": entries}}});
-            let settings = FluxSettings::of(&owner);
+            let settings = FluxSettings::from_kustomization(&owner);
             (settings.path, settings.inventory.map(|all| all.len()), settings.is_inventory_unclear)
         };
         assert_eq!(parse("./a//b/", &["_pxc__Namespace"]), (Some("a/b".into()), Some(1), false));

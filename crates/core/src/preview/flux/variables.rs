@@ -3,11 +3,11 @@
 //! Flux substitutes variables in all objects before it applies any, so one error blocks the whole root.
 
 use crate::model::finding::Finding;
-use crate::model::live::{Reason, Trouble};
-use crate::model::substitution::{Substitution, Unfilled};
+use crate::model::live::{ErrorReason, RequestError};
+use crate::model::substitution::{Substitution, UnresolvedField};
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::identity::ManifestPair;
-use crate::preview::{Action, Basis, ObjectPreview, RootPreview};
+use crate::preview::{Basis, ObjectAction, ObjectPreview, RootPreview};
 
 const UNSET_ID: &str = "variable-unset";
 const INVALID_ID: &str = "variable-invalid";
@@ -33,10 +33,12 @@ pub(crate) fn check_variables(
         let Some(finding) = check_object(substitution, *pair) else { continue };
         findings.push(finding);
 
-        if object.action == Action::Unchanged {
-            object.action = Action::CannotTell;
+        if object.action == ObjectAction::Unchanged {
+            object.action = ObjectAction::CannotTell;
             object.basis = Basis::Nothing;
-            object.trouble.get_or_insert_with(|| Trouble::new(Reason::NotModelled, "a variable has no known value"));
+            object
+                .trouble
+                .get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, "a variable has no known value"));
         }
     }
 
@@ -56,22 +58,22 @@ fn check_name(name: &str) -> Option<Finding> {
 /// Reports the first unset variable of an object, or else the first unknown one that the change introduces.
 fn check_object(substitution: &Substitution, pair: ManifestPair<'_>) -> Option<Finding> {
     let mut after = pair.after?.clone();
-    let unfilled = substitution.fill(&mut after);
-    let locate = |field: &Unfilled| format!("`{}` of `{}`", FieldPath::parse(&field.pointer).dotted(), pair.id);
+    let unfilled = substitution.apply(&mut after);
+    let locate = |field: &UnresolvedField| format!("`{}` of `{}`", FieldPath::parse(&field.pointer).dotted(), pair.id);
 
     if let Some(field) = unfilled.iter().find(|field| field.is_unset) {
         // In a Secret, text that looks like a variable may be part of a password.
         let reason = if pair.id.is_secret() {
             "a variable has neither a value nor a default: Flux 2.9 and newer refuse the build"
         } else {
-            &field.why
+            &field.reason
         };
 
         return Some(Finding::warn(UNSET_ID, format!("{}: {reason}", locate(field))).hint("spec.postBuild.substitute"));
     }
 
     let mut before = pair.before.cloned().unwrap_or_default();
-    substitution.fill(&mut before);
+    substitution.apply(&mut before);
 
     let field = unfilled.iter().find(|field| before.pointer(&field.pointer) != after.pointer(&field.pointer))?;
     let message = format!(

@@ -7,54 +7,53 @@ use crate::model::shell::kubectl_command;
 use crate::preview::api_server::refusal::ApplyRefusal;
 use crate::preview::api_server::{dry_run, refusal, undeclared};
 use crate::preview::context::RootContext;
-use crate::preview::controller::desired::sent;
-use crate::preview::diff::normalize::comparable;
-use crate::preview::diff::{bare, differences};
+use crate::preview::controller::desired::desired_object;
+use crate::preview::diff::normalize::normalized;
+use crate::preview::diff::{differences, identity_only};
 use crate::preview::identity::ManifestPair;
 use crate::preview::phrases::RECREATED;
-use crate::preview::schema::Schema;
-use crate::preview::{Action, Basis, ObjectPreview, argocd, flux};
+use crate::preview::schema::KindSchema;
+use crate::preview::{Basis, ObjectAction, ObjectPreview, argocd, flux};
 
 /// Fills in `preview` for an object that does not exist in the cluster.
-// RENAME: preview_creation
-pub(crate) fn absent(
+pub(crate) fn preview_creation(
     pair: ManifestPair<'_>,
     absence: Absence,
-    schema: &Schema,
+    schema: &KindSchema,
     context: &RootContext<'_>,
     preview: &mut ObjectPreview,
 ) {
     preview.basis = Basis::Predicted;
     let Some(after) = pair.after else {
-        preview.action = Action::Unchanged;
+        preview.action = ObjectAction::Unchanged;
         return;
     };
     let skip_reason = if context.controller.method.is_flux() {
         flux::is_excluded(after).then(|| "an annotation tells Flux not to apply it".to_owned())
     } else {
-        argocd::hook(after).map(argocd::left)
+        argocd::hook_type(after).map(argocd::hook_skip_reason)
     };
     if let Some(why) = skip_reason {
-        preview.action = Action::Unchanged;
+        preview.action = ObjectAction::Unchanged;
         preview.findings.push(Finding::note("left-alone", why));
         return;
     }
-    let desired = sent(after, pair.id, context.controller, None);
+    let desired = desired_object(after, pair.id, context.controller, None);
     let mut value = desired.value;
-    schema.defaulted(&mut value);
+    schema.apply_defaults(&mut value);
 
-    preview.action = Action::Create;
+    preview.action = ObjectAction::Create;
     preview.unsure = desired.unsure;
-    dry_run::hold_new(pair.id, &mut value, schema, context.live, preview);
-    preview.effective = differences(&bare(&value), &comparable(&value), &schema.root);
+    dry_run::verify_creation(pair.id, &mut value, schema, context.live, preview);
+    preview.effective = differences(&identity_only(&value), &normalized(&value), &schema.root);
     if pair.before.is_some() {
         preview.findings.push(Finding::warn("gone-from-cluster", RECREATED));
     }
     preview.findings.extend(check_prerequisites(pair.id, absence, context));
 
-    let undeclared = undeclared::refused(pair.id, after, None, schema, context, preview);
-    let dry_run = dry_run::refusal(pair.id, preview, context);
-    refusal::unmade(ApplyRefusal::of(&undeclared, &[], &[], dry_run), preview);
+    let undeclared = undeclared::refused_fields(pair.id, after, None, schema, context, preview);
+    let dry_run = dry_run::rejection_message(pair.id, preview, context);
+    refusal::adjust_creation(ApplyRefusal::first_reason(&undeclared, &[], &[], dry_run), preview);
 }
 
 /// Reports a missing namespace or kind: as a note if the root creates it, and otherwise as a warning.

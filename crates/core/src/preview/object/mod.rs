@@ -10,40 +10,39 @@ pub(super) mod update;
 use serde_json::Value;
 
 use self::prediction::ApplyInput;
-use self::update::applied;
+use self::update::preview_update;
 use crate::model::finding::Finding;
-use crate::model::live::{Reading, Reason, Trouble};
+use crate::model::live::{ErrorReason, ReadResult, RequestError};
 use crate::model::object::ObjectId;
 use crate::preview::api_server::{builtin, undeclared};
 use crate::preview::context::RootContext;
-use crate::preview::controller::desired::sent;
-use crate::preview::controller::prune::{PruneOutcome, leaving, loss};
+use crate::preview::controller::desired::desired_object;
+use crate::preview::controller::prune::{PruneOutcome, data_loss_warning, predict_pruning};
 use crate::preview::controller::unmodelled;
-use crate::preview::diff::drift::drift;
-use crate::preview::diff::field_path::within;
-use crate::preview::diff::normalize::comparable;
-use crate::preview::diff::{bare, differences, stored};
-use crate::preview::identity::{ManifestPair, reading};
+use crate::preview::diff::drift::detect_drift;
+use crate::preview::diff::field_path::is_within;
+use crate::preview::diff::normalize::normalized;
+use crate::preview::diff::{differences, identity_only, stored_differences};
+use crate::preview::identity::{ManifestPair, find_reading};
 use crate::preview::phrases::{
     COMES_FROM, MAY_CHANGE_AFTER_BUILD, MOVES_TO, NO_VALUES, ONLY_METADATA, SECRET_NOT_READ, STAYS,
 };
-use crate::preview::schema::Schema;
+use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
-use crate::preview::{Action, Basis, Change, ObjectPreview, SecretReading, Unsure};
+use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, SecretReading, UnsureField};
 
 /// The inputs for the preview of one object.
 struct ObjectPreviewer<'a> {
     pair: ManifestPair<'a>,
-    schema: Schema,
+    schema: KindSchema,
     /// The root that the object moves from in the same change, if any.
     old_root: Option<ControlledRoot<'a>>,
     context: &'a RootContext<'a>,
 }
 
 /// Returns the redacted preview of one object.
-// RENAME: preview_object
-pub(crate) fn object(pair: ManifestPair<'_>, context: &RootContext<'_>) -> ObjectPreview {
-    let (old_root, old_manifest) = moved::giver(pair, context).unzip();
+pub(crate) fn preview_object(pair: ManifestPair<'_>, context: &RootContext<'_>) -> ObjectPreview {
+    let (old_root, old_manifest) = moved::find_old_root(pair, context).unzip();
     let pair = ManifestPair { before: pair.before.or(old_manifest), ..pair };
     let previewer = ObjectPreviewer { pair, schema: context.shared.schema(pair.id), old_root, context };
 
@@ -51,23 +50,25 @@ pub(crate) fn object(pair: ManifestPair<'_>, context: &RootContext<'_>) -> Objec
     preview.intended = previewer.intended();
     match previewer.reading() {
         Err(error) => preview.trouble = Some(error),
-        Ok(Reading::Unread(error)) => preview.trouble = Some(error.clone()),
-        Ok(Reading::Absent(absence)) => create::absent(pair, *absence, &previewer.schema, context, &mut preview),
-        Ok(Reading::Found(live)) => previewer.preview_existing(live, &mut preview),
+        Ok(ReadResult::Unread(error)) => preview.trouble = Some(error.clone()),
+        Ok(ReadResult::Absent(absence)) => {
+            create::preview_creation(pair, *absence, &previewer.schema, context, &mut preview)
+        }
+        Ok(ReadResult::Found(live)) => previewer.preview_existing(live, &mut preview),
     }
-    if preview.action != Action::Delete
+    if preview.action != ObjectAction::Delete
         && let Some(message) = previewer.unmodelled_reason()
     {
-        preview.trouble.get_or_insert_with(|| Trouble::new(Reason::NotModelled, message));
-        preview.action = Action::CannotTell;
+        preview.trouble.get_or_insert_with(|| RequestError::new(ErrorReason::NotModelled, message));
+        preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::Nothing;
         preview.effective.clear();
     }
     if let Some(after) = pair.after {
-        let live = previewer.reading().ok().and_then(Reading::found);
-        undeclared::doubt(after, live, &previewer.schema, context.controller, &mut preview);
+        let live = previewer.reading().ok().and_then(ReadResult::found);
+        undeclared::mark_unknown_outcome(after, live, &previewer.schema, context.controller, &mut preview);
     }
-    context.shared.redactor.object(&mut preview);
+    context.shared.redactor.redact_object(&mut preview);
     preview
 }
 
@@ -75,7 +76,7 @@ impl ObjectPreviewer<'_> {
     fn empty_preview(&self) -> ObjectPreview {
         ObjectPreview {
             id: self.pair.id.clone(),
-            action: Action::CannotTell,
+            action: ObjectAction::CannotTell,
             trouble: None,
             basis: Basis::Nothing,
             intended: Vec::new(),
@@ -87,25 +88,25 @@ impl ObjectPreviewer<'_> {
     }
 
     /// Returns the result of reading the object. Without `--secrets`, a Secret counts as unread even if it is available.
-    fn reading(&self) -> Result<&Reading, Trouble> {
+    fn reading(&self) -> Result<&ReadResult, RequestError> {
         let id = self.pair.id;
         if id.is_secret() && self.context.options.secrets == SecretReading::NotRead {
-            let error = Trouble::new(Reason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
+            let error = RequestError::new(ErrorReason::NotAsked, format!("`{id}`{SECRET_NOT_READ}"));
             return Err(error.hint("--secrets metadata"));
         }
-        let not_read = || Trouble::new(Reason::NotAsked, format!("`{id}` was not read"));
-        reading(self.context.live, id).ok_or_else(not_read)
+        let not_read = || RequestError::new(ErrorReason::NotAsked, format!("`{id}` was not read"));
+        find_reading(self.context.live, id).ok_or_else(not_read)
     }
 
     /// Returns the differences between the base and head commits.
-    fn intended(&self) -> Vec<Change> {
+    fn intended(&self) -> Vec<FieldChange> {
         let node = &self.schema.root;
-        let before = self.pair.before.map(comparable);
-        let after = self.pair.after.map(comparable);
+        let before = self.pair.before.map(normalized);
+        let after = self.pair.after.map(normalized);
         match (before, after) {
-            (Some(before), Some(after)) => stored(self.pair.id, &before, &after, node),
-            (None, Some(after)) => differences(&bare(&after), &after, node),
-            (Some(before), None) => differences(&before, &bare(&before), node),
+            (Some(before), Some(after)) => stored_differences(self.pair.id, &before, &after, node),
+            (None, Some(after)) => differences(&identity_only(&after), &after, node),
+            (Some(before), None) => differences(&before, &identity_only(&before), node),
             (None, None) => Vec::new(),
         }
     }
@@ -115,9 +116,9 @@ impl ObjectPreviewer<'_> {
         let value = self.pair.after.or(self.pair.before)?;
         let id = self.pair.id;
         let controller = self.context.controller;
-        match unmodelled::touching(id, value, controller) {
+        match unmodelled::settings_affecting(id, value, controller) {
             Some(settings) => Some(format!("{settings}{MAY_CHANGE_AFTER_BUILD}")),
-            None => unmodelled::failing(id, value, controller, &self.schema.root),
+            None => unmodelled::possible_sync_failure(id, value, controller, &self.schema.root),
         }
     }
 
@@ -130,29 +131,30 @@ impl ObjectPreviewer<'_> {
         let id = self.pair.id;
         // The API server applies defaults on every read, but an object loaded from a file may lack them.
         let mut defaulted = live.clone();
-        builtin::defaulted(id, &self.schema, &mut defaulted);
+        builtin::apply_defaults(id, &self.schema, &mut defaulted);
         let live = &defaulted;
 
-        let desired = |value: Option<&Value>, controller| value.map(|value| sent(value, id, controller, Some(live)));
+        let desired =
+            |value: Option<&Value>, controller| value.map(|value| desired_object(value, id, controller, Some(live)));
         let old_controller = self.old_root.map_or(controller, |old_root| old_root.controller);
         let before = desired(self.pair.before, old_controller);
         let after = desired(self.pair.after, controller);
         if let Some(before) = &before {
-            let detected = drift(id, &before.value, live, &self.schema, old_controller.method);
+            let detected = detect_drift(id, &before.value, live, &self.schema, old_controller.method);
             preview.drift = detected.changes;
             preview.unsure = detected.unsure;
         }
-        let handover = self.old_root.map(|old_root| moved::handover(id, live, old_root, self.current_root()));
+        let handover = self.old_root.map(|old_root| moved::predict_handover(id, live, old_root, self.current_root()));
         match (after, &handover) {
             (Some(_), Some(PruneOutcome::Unsure(error))) => preview.trouble = Some(error.clone()),
             (Some(after), Some(PruneOutcome::Deleted)) if let Some(old_root) = self.old_root => {
-                moved::recreated(after, &self.schema, old_root, self.current_root(), preview);
+                moved::preview_recreation(after, &self.schema, old_root, self.current_root(), preview);
             }
             (Some(after), _) => {
                 let schema = &self.schema;
                 let before = before.as_ref().map(|sent| &sent.value);
                 preview.unsure.extend(after.unsure);
-                applied(
+                preview_update(
                     &ApplyInput { id, before, sent: &after.value, live, schema, controller },
                     self.context,
                     preview,
@@ -172,25 +174,25 @@ impl ObjectPreviewer<'_> {
     /// Previews a live object that is no longer in this root after the merge.
     fn preview_removal(&self, live: &Value, preview: &mut ObjectPreview) {
         preview.basis = Basis::Predicted;
-        let new_root = moved::taker(self.pair.id, self.context);
+        let new_root = moved::find_new_root(self.pair.id, self.context);
         let outcome = match new_root {
             Some(new_root) => {
-                let handover = moved::handover(self.pair.id, live, self.current_root(), new_root);
+                let handover = moved::predict_handover(self.pair.id, live, self.current_root(), new_root);
                 preview.findings.push(moved::finding(MOVES_TO, &new_root.root.path, &handover));
                 handover
             }
-            None => leaving(self.pair.id, live, self.context.controller),
+            None => predict_pruning(self.pair.id, live, self.context.controller),
         };
         match outcome {
             PruneOutcome::Deleted => {
-                let live = comparable(live);
-                preview.action = Action::Delete;
-                preview.effective = differences(&live, &bare(&live), &self.schema.root);
-                preview.findings.extend(loss(self.pair.id));
+                let live = normalized(live);
+                preview.action = ObjectAction::Delete;
+                preview.effective = differences(&live, &identity_only(&live), &self.schema.root);
+                preview.findings.extend(data_loss_warning(self.pair.id));
             }
-            PruneOutcome::Kept(_) if new_root.is_some() => preview.action = Action::Unchanged,
+            PruneOutcome::Kept(_) if new_root.is_some() => preview.action = ObjectAction::Unchanged,
             PruneOutcome::Kept(why) => {
-                preview.action = Action::Unchanged;
+                preview.action = ObjectAction::Unchanged;
                 preview.findings.push(Finding::warn("not-pruned", format!("{STAYS}{why}")));
             }
             PruneOutcome::Unsure(error) => {
@@ -215,19 +217,19 @@ fn terminating_finding(id: &ObjectId, live: &Value) -> Option<Finding> {
 
 /// Discards predictions about the values of a Secret when only its metadata was read.
 fn discard_secret_values(preview: &mut ObjectPreview) {
-    let is_value = |pointer: &str| !within(pointer, "/metadata");
+    let is_value = |pointer: &str| !is_within(pointer, "/metadata");
     let values_differ = preview.effective.iter().chain(&preview.intended).any(|change| is_value(&change.pointer));
     preview.drift.retain(|change| !is_value(&change.pointer));
     preview.effective.retain(|change| !is_value(&change.pointer));
     preview.unsure.retain(|unsure| !is_value(&unsure.pointer));
     preview.findings.retain(|finding| !["intended-vanishes", "effective-beyond-intended"].contains(&finding.id));
-    if preview.action == Action::Delete || !values_differ {
+    if preview.action == ObjectAction::Delete || !values_differ {
         return;
     }
-    preview.unsure.push(Unsure { pointer: "/data".into(), path: "data".into(), why: ONLY_METADATA.into() });
+    preview.unsure.push(UnsureField { pointer: "/data".into(), path: "data".into(), why: ONLY_METADATA.into() });
     if preview.effective.is_empty() {
-        preview.action = Action::CannotTell;
+        preview.action = ObjectAction::CannotTell;
         preview.basis = Basis::Nothing;
-        preview.trouble.get_or_insert_with(|| Trouble::new(Reason::NotAsked, NO_VALUES));
+        preview.trouble.get_or_insert_with(|| RequestError::new(ErrorReason::NotAsked, NO_VALUES));
     }
 }

@@ -6,22 +6,22 @@
 use serde_json::Value;
 
 use crate::model::finding::Finding;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::{Object, ObjectId};
 use crate::model::path::RepoPath;
 use crate::model::shell::kubectl_command_for;
 use crate::preview::argocd::settings::SYNC_OPTIONS;
 use crate::preview::context::RootContext;
 use crate::preview::controller::desired::DesiredObject;
-use crate::preview::controller::prune::{PruneOutcome, leaving};
-use crate::preview::diff::normalize::comparable;
-use crate::preview::diff::{bare, differences};
+use crate::preview::controller::prune::{PruneOutcome, predict_pruning};
+use crate::preview::diff::normalize::normalized;
+use crate::preview::diff::{differences, identity_only};
 use crate::preview::flux::settings::FLUX_GROUP;
 use crate::preview::identity::ManifestPair;
 use crate::preview::phrases::{APPLIES_BOTH, DELETED_FIRST, MAY_DELETE, NOT_HEALED, ORDER_UNDEFINED, TAKES_OVER};
-use crate::preview::schema::Schema;
+use crate::preview::schema::KindSchema;
 use crate::preview::shared::ControlledRoot;
-use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview, RootController};
+use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, RootController};
 
 /// Returns the other roots that may be applied to the same cluster.
 fn other_roots<'a>(context: &RootContext<'a>) -> impl Iterator<Item = ControlledRoot<'a>> {
@@ -29,7 +29,7 @@ fn other_roots<'a>(context: &RootContext<'a>) -> impl Iterator<Item = Controlled
     let controller = context.controller;
     context.shared.roots.iter().copied().filter(move |other| {
         let same_owner_name = controller.owner.is_some() && other.controller.owner == controller.owner;
-        other.root.path != *path && !other.controller.target.is_apart(&controller.target, same_owner_name)
+        other.root.path != *path && !other.controller.target.is_other_cluster(&controller.target, same_owner_name)
     })
 }
 
@@ -38,14 +38,15 @@ fn find_object<'a>(objects: &'a [Object], id: &ObjectId) -> Option<&'a Object> {
 }
 
 /// Returns the root that an object moves to from the current one.
-// RENAME: find_new_root
-pub(crate) fn taker<'a>(id: &ObjectId, context: &RootContext<'a>) -> Option<ControlledRoot<'a>> {
+pub(crate) fn find_new_root<'a>(id: &ObjectId, context: &RootContext<'a>) -> Option<ControlledRoot<'a>> {
     other_roots(context).find(|other| find_object(&other.root.after, id).is_some())
 }
 
 /// Returns the root that an object moves from, and its manifest in that root.
-// RENAME: find_old_root
-pub(crate) fn giver<'a>(pair: ManifestPair<'_>, context: &RootContext<'a>) -> Option<(ControlledRoot<'a>, &'a Value)> {
+pub(crate) fn find_old_root<'a>(
+    pair: ManifestPair<'_>,
+    context: &RootContext<'a>,
+) -> Option<(ControlledRoot<'a>, &'a Value)> {
     if pair.before.is_some() || pair.after.is_none() {
         return None;
     }
@@ -55,8 +56,12 @@ pub(crate) fn giver<'a>(pair: ManifestPair<'_>, context: &RootContext<'a>) -> Op
 }
 
 /// Predicts whether a live object is pruned during its move from the `old` root to the `new` one.
-// RENAME: predict_handover
-pub(crate) fn handover(id: &ObjectId, live: &Value, old: ControlledRoot<'_>, new: ControlledRoot<'_>) -> PruneOutcome {
+pub(crate) fn predict_handover(
+    id: &ObjectId,
+    live: &Value,
+    old: ControlledRoot<'_>,
+    new: ControlledRoot<'_>,
+) -> PruneOutcome {
     let name = |side: ControlledRoot<'_>| match &side.controller.owner {
         Some(owner) => format!("`{owner}`"),
         None => format!("what applies `{}`", side.root.path),
@@ -65,7 +70,7 @@ pub(crate) fn handover(id: &ObjectId, live: &Value, old: ControlledRoot<'_>, new
     if is_same_owner && !old.root.in_head && !new.root.in_base {
         return PruneOutcome::Kept(format!("{}{APPLIES_BOTH}", name(old)));
     }
-    match leaving(id, live, old.controller) {
+    match predict_pruning(id, live, old.controller) {
         PruneOutcome::Kept(why) => PruneOutcome::Kept(format!("{} does not delete it: {why}", name(old))),
         PruneOutcome::Unsure(error) => PruneOutcome::Unsure(error),
         PruneOutcome::Deleted
@@ -84,7 +89,7 @@ pub(crate) fn handover(id: &ObjectId, live: &Value, old: ControlledRoot<'_>, new
                 ApplyMethod::ArgoCd | ApplyMethod::ArgoCdSsa => format!("{SYNC_OPTIONS}=Prune=false"),
             };
             let hint = kubectl_command_for("annotate", id).map(|command| command.operand(annotation));
-            PruneOutcome::Unsure(Trouble::new(Reason::Undecided, message).optional_hint(hint))
+            PruneOutcome::Unsure(RequestError::new(ErrorReason::Undecided, message).optional_hint(hint))
         }
     }
 }
@@ -113,25 +118,24 @@ fn depends_on(dependent: &RootController, dependency: &RootController) -> bool {
 }
 
 /// Fills in `preview` for an object that the old root deletes and the new root creates again.
-// RENAME: preview_recreation
-pub(crate) fn recreated(
+pub(crate) fn preview_recreation(
     after: DesiredObject,
-    schema: &Schema,
+    schema: &KindSchema,
     old: ControlledRoot<'_>,
     new: ControlledRoot<'_>,
     preview: &mut ObjectPreview,
 ) {
     if old.controller.method.is_flux() && !new.controller.method.is_flux() && !new.controller.argo.self_heal {
-        preview.trouble = Some(Trouble::new(Reason::Undecided, NOT_HEALED));
+        preview.trouble = Some(RequestError::new(ErrorReason::Undecided, NOT_HEALED));
         return;
     }
     let mut value = after.value;
-    schema.defaulted(&mut value);
+    schema.apply_defaults(&mut value);
 
-    preview.action = Action::Create;
+    preview.action = ObjectAction::Create;
     preview.basis = Basis::Predicted;
     preview.unsure = after.unsure;
-    preview.effective = differences(&bare(&value), &comparable(&value), &schema.root);
+    preview.effective = differences(&identity_only(&value), &normalized(&value), &schema.root);
 }
 
 /// Reports the move, as a warning if the object may be deleted. `direction` is the start of the message.
@@ -139,7 +143,7 @@ pub(crate) fn finding(direction: &str, root: &RepoPath, handover: &PruneOutcome)
     let message = |why: &str| format!("{direction}`{root}`: {why}");
     match handover {
         PruneOutcome::Kept(why) => Finding::note("moves-root", message(why)),
-        PruneOutcome::Unsure(error) => Finding::warn("moves-root", message(&error.fact)),
+        PruneOutcome::Unsure(error) => Finding::warn("moves-root", message(&error.message)),
         PruneOutcome::Deleted => Finding::warn("moves-root", message(DELETED_FIRST)),
     }
 }

@@ -9,10 +9,10 @@ use crate::preview::api_server::server_side_apply::{FieldOwnership, apply};
 use crate::preview::api_server::{builtin, nulls};
 use crate::preview::controller::RootController;
 use crate::preview::diff::differences;
-use crate::preview::diff::normalize::comparable;
+use crate::preview::diff::normalize::normalized;
 use crate::preview::identity::is_built_in;
-use crate::preview::schema::Schema;
-use crate::preview::{Change, Unsure, argocd, flux};
+use crate::preview::schema::KindSchema;
+use crate::preview::{FieldChange, UnsureField, argocd, flux};
 
 /// An object that exists both in the cluster and in Git, with everything needed to predict its apply.
 #[derive(Debug, Clone, Copy)]
@@ -23,7 +23,7 @@ pub(crate) struct ApplyInput<'a> {
     /// The manifest that the controller will send for the head commit.
     pub(crate) sent: &'a Value,
     pub(crate) live: &'a Value,
-    pub(crate) schema: &'a Schema,
+    pub(crate) schema: &'a KindSchema,
     pub(crate) controller: &'a RootController,
 }
 
@@ -36,7 +36,7 @@ pub(crate) struct Prediction {
     /// `None` if a dry run is not comparable with the controller's request.
     pub(crate) dry_run: Option<Value>,
     /// Fields whose outcome is unknown.
-    pub(crate) unsure: Vec<Unsure>,
+    pub(crate) unsure: Vec<UnsureField>,
     /// Fields that become null, which the API server refuses.
     pub(crate) nulls: Vec<String>,
     /// Why the controller skips the object or some of its fields.
@@ -51,11 +51,10 @@ impl Prediction {
     }
 
     /// Completes the results of a simulated apply and dry run with the API server's defaults.
-    // RENAME: with_defaults
-    pub(crate) fn of(input: &ApplyInput<'_>, value: Value, dry_run: Value) -> Self {
-        let nulls = if is_built_in(input.id) { Vec::new() } else { nulls::refused(&value, &input.schema.root) };
+    pub(crate) fn with_defaults(input: &ApplyInput<'_>, value: Value, dry_run: Value) -> Self {
+        let nulls = if is_built_in(input.id) { Vec::new() } else { nulls::refused_fields(&value, &input.schema.root) };
         let add_defaults = |mut value: Value| {
-            builtin::defaulted(input.id, input.schema, &mut value);
+            builtin::apply_defaults(input.id, input.schema, &mut value);
             value
         };
         Self { value: add_defaults(value), dry_run: Some(add_defaults(dry_run)), nulls, ..Self::default() }
@@ -68,36 +67,35 @@ pub(crate) fn predict(input: &ApplyInput<'_>) -> Prediction {
 }
 
 /// Predicts an apply without `managedFields`, assuming that the controller owns the fields of the base commit.
-// RENAME: predict_without_managers
-pub(crate) fn without_managers(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
-    let owned = input.before.map(|before| FieldSet::of(before, &input.schema.root)).unwrap_or_default();
-    let value = server_side(input, sent, &FieldOwnership { controller: owned, others: FieldSet::default() });
-    Prediction { unsure: fields_with_unknown_owner(input), ..Prediction::of(input, value.clone(), value) }
+pub(crate) fn predict_without_managers(input: &ApplyInput<'_>, sent: &Value) -> Prediction {
+    let owned = input.before.map(|before| FieldSet::from_value(before, &input.schema.root)).unwrap_or_default();
+    let value =
+        simulate_server_side_apply(input, sent, &FieldOwnership { controller: owned, others: FieldSet::default() });
+    Prediction { unsure: fields_with_unknown_owner(input), ..Prediction::with_defaults(input, value.clone(), value) }
 }
 
-// RENAME: simulate_server_side_apply
-pub(crate) fn server_side(input: &ApplyInput<'_>, sent: &Value, ownership: &FieldOwnership) -> Value {
+pub(crate) fn simulate_server_side_apply(input: &ApplyInput<'_>, sent: &Value, ownership: &FieldOwnership) -> Value {
     apply(input.live, sent, ownership, &input.schema.root)
 }
 
 /// Returns the live fields that come from neither commit and are not defaults.
 /// Whether an apply keeps them depends on their owner.
-fn fields_with_unknown_owner(input: &ApplyInput<'_>) -> Vec<Unsure> {
-    let live = comparable(input.live);
+fn fields_with_unknown_owner(input: &ApplyInput<'_>) -> Vec<UnsureField> {
+    let live = normalized(input.live);
     let live_fields_missing_from = |manifest: &Value| {
         let mut manifest = manifest.clone();
-        input.schema.defaulted(&mut manifest);
-        let changes = differences(&comparable(&manifest), &live, &input.schema.root);
+        input.schema.apply_defaults(&mut manifest);
+        let changes = differences(&normalized(&manifest), &live, &input.schema.root);
         changes.into_iter().filter(|change| change.before.is_none()).collect::<Vec<_>>()
     };
     let missing_from_base = input.before.map(live_fields_missing_from);
-    let is_missing_from_base = |change: &Change| {
+    let is_missing_from_base = |change: &FieldChange| {
         missing_from_base.as_ref().is_none_or(|missing| missing.iter().any(|field| field.pointer == change.pointer))
     };
     let why = "the live object was read without `metadata.managedFields`, so the owner of this field is not known";
     live_fields_missing_from(input.sent)
         .into_iter()
         .filter(is_missing_from_base)
-        .map(|change| change.unsure(why))
+        .map(|change| change.into_unsure(why))
         .collect()
 }

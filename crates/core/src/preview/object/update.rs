@@ -6,26 +6,25 @@ use serde_json::Value;
 
 use super::prediction::{ApplyInput, Prediction, predict};
 use crate::model::finding::Finding;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::preview::api_server::refusal::ApplyRefusal;
 use crate::preview::api_server::{dry_run, immutable, refusal, undeclared};
-use crate::preview::argocd::method_of;
+use crate::preview::argocd::apply_method_for;
 use crate::preview::context::RootContext;
 use crate::preview::diff::crosscheck::Crosscheck;
-use crate::preview::diff::field_path::{FieldPath, within};
-use crate::preview::diff::normalize::comparable;
-use crate::preview::diff::stored;
+use crate::preview::diff::field_path::{FieldPath, is_within};
+use crate::preview::diff::normalize::normalized;
+use crate::preview::diff::stored_differences;
 use crate::preview::identity::is_built_in;
 use crate::preview::phrases::{DEFAULT_MAY_BE_DELAYED, MAY_GET_DEFAULT, TAKEN_OVER};
-use crate::preview::schema::Schema;
-use crate::preview::{Action, ApplyMethod, Basis, Change, ObjectPreview};
+use crate::preview::schema::KindSchema;
+use crate::preview::{ApplyMethod, Basis, FieldChange, ObjectAction, ObjectPreview};
 
 /// Fills in `preview` for an existing object that the controller applies.
-// RENAME: preview_update
-pub(crate) fn applied(input: &ApplyInput<'_>, context: &RootContext<'_>, preview: &mut ObjectPreview) {
+pub(crate) fn preview_update(input: &ApplyInput<'_>, context: &RootContext<'_>, preview: &mut ObjectPreview) {
     let mut prediction = predict(input);
     preview.basis = Basis::Predicted;
-    dry_run::hold_against(input, context.live, &mut prediction, preview);
+    dry_run::verify_update(input, context.live, &mut prediction, preview);
 
     preview.unsure.append(&mut prediction.unsure);
     preview.findings.append(&mut prediction.findings);
@@ -44,23 +43,23 @@ fn record_changes(
     preview: &mut ObjectPreview,
 ) {
     let refusal = find_refusal(input, &prediction, context, preview);
-    let prediction = refusal::settle(input, prediction, refusal, preview);
+    let prediction = refusal::adjust_update(input, prediction, refusal, preview);
 
-    let value = comparable(&prediction.value);
-    preview.effective = stored(input.id, &comparable(input.live), &value, &input.schema.root);
+    let value = normalized(&prediction.value);
+    preview.effective = stored_differences(input.id, &normalized(input.live), &value, &input.schema.root);
     if is_built_in(input.id) {
         mark_possible_defaults(input.schema, prediction.dry_run.as_ref(), preview);
     }
-    if method_of(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
+    if apply_method_for(input.sent, input.controller.method) == ApplyMethod::ArgoCdSsa {
         mark_delayed_defaults(input, preview);
     }
     preview.effective.retain(|change| !preview.unsure.iter().any(|unsure| unsure.pointer == change.pointer));
     preview.action = if !preview.effective.is_empty() {
-        Action::Change
+        ObjectAction::Change
     } else if preview.trouble.is_some() && preview.basis == Basis::Nothing {
-        Action::CannotTell
+        ObjectAction::CannotTell
     } else {
-        Action::Unchanged
+        ObjectAction::Unchanged
     };
     let redactor = &context.shared.redactor;
     let skip_reason = prediction.skip_reason.as_deref();
@@ -87,58 +86,68 @@ fn find_refusal(
     context: &RootContext<'_>,
     preview: &ObjectPreview,
 ) -> Option<ApplyRefusal> {
-    let immutable = immutable::refused(input.id, input.live, &prediction.value, input.schema);
+    let immutable = immutable::changed_fields(input.id, input.live, &prediction.value, input.schema);
     if prediction.skip_reason.is_some() {
         // The schema check and the dry run cover the whole manifest, but the controller does not send all of it.
-        return ApplyRefusal::of(&[], &immutable, &prediction.nulls, None);
+        return ApplyRefusal::first_reason(&[], &immutable, &prediction.nulls, None);
     }
 
-    let undeclared = undeclared::refused(input.id, input.sent, Some(input.live), input.schema, context, preview);
-    let dry_run_error =
-        if dry_run::is_about(input, prediction) { dry_run::refusal(input.id, preview, context) } else { None };
-    ApplyRefusal::of(&undeclared, &immutable, &prediction.nulls, dry_run_error)
+    let undeclared = undeclared::refused_fields(input.id, input.sent, Some(input.live), input.schema, context, preview);
+    let dry_run_error = if dry_run::is_representative(input, prediction) {
+        dry_run::rejection_message(input.id, preview, context)
+    } else {
+        None
+    };
+    ApplyRefusal::first_reason(&undeclared, &immutable, &prediction.nulls, dry_run_error)
 }
 
 /// Marks the removal of a scalar field as unsure, unless a dry run confirms it.
 ///
 /// Built-in kinds have defaults that their schema does not list, so the API server may put the field back.
 /// If the object is recreated, the same holds for maps and lists.
-fn mark_possible_defaults(schema: &Schema, dry_run_result: Option<&Value>, preview: &mut ObjectPreview) {
+fn mark_possible_defaults(schema: &KindSchema, dry_run_result: Option<&Value>, preview: &mut ObjectPreview) {
     let is_recreated = preview.findings.iter().any(|finding| finding.id == refusal::RECREATES_ID);
     let is_verified = preview.basis == Basis::ServerVerified;
     let is_confirmed = |path: &FieldPath| {
         is_verified && dry_run_result.is_some_and(|dry_run_result| path.get(dry_run_result).is_none())
     };
-    let is_unsure = |change: &Change| {
+    let is_unsure = |change: &FieldChange| {
         let path = FieldPath::parse(&change.pointer);
         if is_confirmed(&path) {
             return false;
         }
         let Some((last, parent_steps)) = path.steps().split_last() else { return false };
-        let parent = schema.root.at(parent_steps);
+        let parent = schema.root.descendant(parent_steps);
         let is_scalar = change.before.as_ref().is_some_and(|value| !value.is_object() && !value.is_array());
-        change.after.is_none() && (is_scalar || is_recreated) && within(&change.pointer, "/spec") && parent.names(last)
+        change.after.is_none()
+            && (is_scalar || is_recreated)
+            && is_within(&change.pointer, "/spec")
+            && parent.declares(last)
     };
-    mark_unsure(preview, is_unsure, Trouble::new(Reason::NotModelled, MAY_GET_DEFAULT).hint("--dry-run server"));
+    mark_unsure(
+        preview,
+        is_unsure,
+        RequestError::new(ErrorReason::NotModelled, MAY_GET_DEFAULT).hint("--dry-run server"),
+    );
 }
 
 /// Marks a field as unsure if it was removed from Git and so returns to its default.
 /// With server-side apply, Argo CD may not sync such a field until something else changes.
 fn mark_delayed_defaults(input: &ApplyInput<'_>, preview: &mut ObjectPreview) {
-    let is_reset_to_default = |change: &Change| {
+    let is_reset_to_default = |change: &FieldChange| {
         let path = FieldPath::parse(&change.pointer);
         let is_removed_from_git =
             path.get(input.sent).is_none() && input.before.is_some_and(|git| path.get(git).is_some());
         is_removed_from_git && change.before.is_some() && change.after.is_some()
     };
-    mark_unsure(preview, is_reset_to_default, Trouble::new(Reason::NotModelled, DEFAULT_MAY_BE_DELAYED));
+    mark_unsure(preview, is_reset_to_default, RequestError::new(ErrorReason::NotModelled, DEFAULT_MAY_BE_DELAYED));
 }
 
 /// Moves the matching changes from `effective` to `unsure`. Records `error` if that leaves no certain change.
-fn mark_unsure(preview: &mut ObjectPreview, is_unsure: impl Fn(&Change) -> bool, error: Trouble) {
-    let (unsure, known): (Vec<Change>, Vec<Change>) = preview.effective.drain(..).partition(is_unsure);
+fn mark_unsure(preview: &mut ObjectPreview, is_unsure: impl Fn(&FieldChange) -> bool, error: RequestError) {
+    let (unsure, known): (Vec<FieldChange>, Vec<FieldChange>) = preview.effective.drain(..).partition(is_unsure);
     preview.effective = known;
-    preview.unsure.extend(unsure.iter().cloned().map(|change| change.unsure(&error.fact)));
+    preview.unsure.extend(unsure.iter().cloned().map(|change| change.into_unsure(&error.message)));
     if preview.effective.is_empty() && !unsure.is_empty() {
         preview.trouble.get_or_insert(error);
         preview.basis = Basis::Nothing;

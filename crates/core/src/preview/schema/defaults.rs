@@ -2,11 +2,10 @@
 
 use serde_json::Value;
 
-use super::node::Node;
+use super::node::SchemaNode;
 
 /// Sets defaults recursively. A missing parent is only created if it has a default itself.
-// RENAME: apply_defaults
-pub(super) fn defaulted(value: &mut Value, node: &Node) {
+pub(super) fn apply_defaults(value: &mut Value, node: &SchemaNode) {
     if let Value::Object(map) = value {
         for (name, field) in &node.shape.fields {
             if let Some(default) = field.default.as_ref().filter(|_| !map.contains_key(name)) {
@@ -18,37 +17,35 @@ pub(super) fn defaulted(value: &mut Value, node: &Node) {
         if let Some(default) = node.default.as_ref().filter(|_| is_forbidden_null(value, node)) {
             *value = default.clone();
         }
-        defaulted(value, node);
+        apply_defaults(value, node);
     });
 }
 
 /// Removes null fields that are not nullable and have no default.
-// RENAME: remove_nulls
-pub(super) fn without_nulls(value: &mut Value, node: &Node) {
+pub(super) fn remove_nulls(value: &mut Value, node: &SchemaNode) {
     if let Value::Object(map) = value {
-        let is_dropped = |field: &Node, value: &Value| is_forbidden_null(value, field) && field.default.is_none();
+        let is_dropped = |field: &SchemaNode, value: &Value| is_forbidden_null(value, field) && field.default.is_none();
         map.retain(|name, value| !node.child(name).is_some_and(|field| is_dropped(field, value)));
     }
-    for_each_child(value, node, &without_nulls);
+    for_each_child(value, node, &remove_nulls);
 }
 
 /// Collects the paths of fields that the schema neither declares nor preserves. List items appear as `[]`.
-// RENAME: collect_undeclared
-pub(super) fn undeclared(value: &Value, node: &Node, path: &str, found: &mut Vec<String>) {
+pub(super) fn collect_undeclared(value: &Value, node: &SchemaNode, path: &str, found: &mut Vec<String>) {
     match value {
         Value::Object(map) => {
             for (name, value) in map.iter().filter(|(name, _)| !is_implicit_field(name, node)) {
                 let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
                 match node.child(name) {
-                    Some(field) => undeclared(value, field, &path, found),
-                    None if node.shape.preserves || found.contains(&path) => {}
+                    Some(field) => collect_undeclared(value, field, &path, found),
+                    None if node.shape.preserves_unknown_fields || found.contains(&path) => {}
                     None => found.push(path),
                 }
             }
         }
         Value::Array(list) => {
             for (value, item) in list.iter().filter_map(|value| Some((value, node.item()?))) {
-                undeclared(value, item, &format!("{path}[]"), found);
+                collect_undeclared(value, item, &format!("{path}[]"), found);
             }
         }
         _ => {}
@@ -56,7 +53,7 @@ pub(super) fn undeclared(value: &Value, node: &Node, path: &str, found: &mut Vec
 }
 
 /// Calls `visit` for each field or item that has a schema.
-fn for_each_child(value: &mut Value, node: &Node, visit: &dyn Fn(&mut Value, &Node)) {
+fn for_each_child(value: &mut Value, node: &SchemaNode, visit: &dyn Fn(&mut Value, &SchemaNode)) {
     match value {
         Value::Object(map) => {
             for (name, value) in map {
@@ -76,11 +73,11 @@ fn for_each_child(value: &mut Value, node: &Node, visit: &dyn Fn(&mut Value, &No
     }
 }
 
-fn is_forbidden_null(value: &Value, node: &Node) -> bool {
+fn is_forbidden_null(value: &Value, node: &SchemaNode) -> bool {
     value.is_null() && !node.nullable
 }
 
 /// Returns whether the field is one that every Kubernetes resource has without declaring it.
-fn is_implicit_field(name: &str, node: &Node) -> bool {
-    node.shape.embeds && ["apiVersion", "kind", "metadata"].contains(&name)
+fn is_implicit_field(name: &str, node: &SchemaNode) -> bool {
+    node.shape.is_resource && ["apiVersion", "kind", "metadata"].contains(&name)
 }

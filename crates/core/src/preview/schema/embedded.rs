@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use serde_json::Value;
 
-use super::node::Node;
+use super::node::SchemaNode;
 use super::openapi;
 use crate::model::object::{ObjectId, PXC_GROUP};
 
@@ -25,10 +25,10 @@ static OPERATORS: [(&str, LazyLock<Value>); 9] = [
     ("1.20", LazyLock::new(|| parse(include_str!("tables/pxc-1.20.0.json")))),
 ];
 /// The metadata that every object has.
-pub(super) static METADATA: LazyLock<Node> = LazyLock::new(|| {
+pub(super) static METADATA: LazyLock<SchemaNode> = LazyLock::new(|| {
     let namespace = ObjectId::namespaced("", "v1", "Namespace", "", "");
-    let root = openapi::of_document(&KUBERNETES, &namespace);
-    root.and_then(|root| root.child("metadata").cloned()).unwrap_or_else(Node::anything)
+    let root = openapi::parse_document(&KUBERNETES, &namespace);
+    root.and_then(|root| root.child("metadata").cloned()).unwrap_or_else(SchemaNode::anything)
 });
 
 fn parse(text: &str) -> Value {
@@ -36,11 +36,10 @@ fn parse(text: &str) -> Value {
 }
 
 /// Returns the schema of an object's kind and the title of its document, such as `operator 1.20.0`.
-// RENAME: find_schema
-pub(super) fn embedded(id: &ObjectId, operator: Option<&str>) -> Option<(Node, &'static str)> {
+pub(super) fn find_schema(id: &ObjectId, operator: Option<&str>) -> Option<(SchemaNode, &'static str)> {
     let is_operator_kind = id.group == PXC_GROUP;
     let document = if is_operator_kind { operator_document(operator?)? } else { &*KUBERNETES };
-    let root = openapi::of_document(document, id)?;
+    let root = openapi::parse_document(document, id)?;
     let root = if is_operator_kind { openapi::with_metadata(root) } else { root };
     Some((root, document["info"]["title"].as_str().unwrap_or_default()))
 }

@@ -6,15 +6,14 @@ use serde_json::{Map, Value};
 
 use crate::model::quantity;
 
-use super::node::{Form, Node};
+use super::node::{SchemaNode, ValueType};
 
-impl Node {
+impl SchemaNode {
     /// Returns whether two values mean the same to the API server.
     ///
     /// Quantities are compared numerically (`1Gi` equals `1024Mi`), `1` equals `1.0`, and a null field equals a missing one
     /// unless it is nullable. List order matters, even in sets. Except in a quantity, `"80"` differs from `80`.
-    // RENAME: are_equivalent
-    pub fn same(&self, first: &Value, second: &Value) -> bool {
+    pub fn are_equivalent(&self, first: &Value, second: &Value) -> bool {
         first == second || normalize(first, Some(self)) == normalize(second, Some(self))
     }
 
@@ -24,21 +23,21 @@ impl Node {
 }
 
 /// Returns the normal form of a value. `node` is `None` for an undeclared field.
-fn normalize(value: &Value, node: Option<&Node>) -> Value {
-    let form = node.map_or(Form::Any, |node| node.shape.form);
+fn normalize(value: &Value, node: Option<&SchemaNode>) -> Value {
+    let form = node.map_or(ValueType::Any, |node| node.shape.value_type);
     match value {
-        Value::String(text) if form == Form::Quantity => normalize_quantity(text),
-        Value::Number(number) if form == Form::Quantity => normalize_quantity(&number.to_string()),
+        Value::String(text) if form == ValueType::Quantity => normalize_quantity(text),
+        Value::Number(number) if form == ValueType::Quantity => normalize_quantity(&number.to_string()),
         Value::Number(number) => as_integer(number).map_or_else(|| value.clone(), Value::from),
-        Value::Array(list) => list.iter().map(|value| normalize(value, node.and_then(Node::item))).collect(),
+        Value::Array(list) => list.iter().map(|value| normalize(value, node.and_then(SchemaNode::item))).collect(),
         Value::Object(map) => Value::Object(normalize_map(map, node)),
         _ => value.clone(),
     }
 }
 
 /// Normalizes each field, and drops those that count as missing.
-fn normalize_map(map: &Map<String, Value>, node: Option<&Node>) -> Map<String, Value> {
-    let counts_as_missing = |field: Option<&Node>, value: &Value| match field {
+fn normalize_map(map: &Map<String, Value>, node: Option<&SchemaNode>) -> Map<String, Value> {
+    let counts_as_missing = |field: Option<&SchemaNode>, value: &Value| match field {
         Some(field) => field.counts_as_missing(value),
         None => value.is_null(),
     };
@@ -52,7 +51,7 @@ fn normalize_map(map: &Map<String, Value>, node: Option<&Node>) -> Map<String, V
 
 /// Converts a quantity to nano units. An invalid quantity is returned unchanged.
 fn normalize_quantity(text: &str) -> Value {
-    quantity::nanos(text).map_or_else(|| text.into(), |nanos| format!("{nanos}n").into())
+    quantity::parse_nanos(text).map_or_else(|| text.into(), |nanos| format!("{nanos}n").into())
 }
 
 fn as_integer(number: &serde_json::Number) -> Option<i64> {

@@ -20,14 +20,13 @@ use serde_json::Value;
 
 use crate::model::object::ObjectId;
 
-pub use node::{Form, ListMerge, MapMerge, Node, Shape};
+pub use node::{ListMerge, MapMerge, SchemaNode, TypeShape, ValueType};
 
 /// The schema of one kind.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: KindSchema
-pub struct Schema {
+pub struct KindSchema {
     /// The object as a whole.
-    pub root: Node,
+    pub root: SchemaNode,
     pub source: SchemaSource,
 }
 
@@ -56,51 +55,47 @@ impl fmt::Display for SchemaSource {
     }
 }
 
-impl Schema {
+impl KindSchema {
     /// Returns the fallback schema, which describes `metadata` and allows any other field.
     pub fn unknown() -> Self {
-        let mut shape = Shape::of(Form::Any);
-        shape.embeds = true;
+        let mut shape = TypeShape::new(ValueType::Any);
+        shape.is_resource = true;
         shape.fields.insert("metadata".to_owned(), embedded::METADATA.clone());
-        Self { root: Node::of(shape.into()), source: SchemaSource::Unknown }
+        Self { root: SchemaNode::new(shape.into()), source: SchemaSource::Unknown }
     }
 
     /// Reads the schema of an object's kind from the OpenAPI v3 document of its group and version.
-    // RENAME: from_openapi
-    pub fn of_document(document: &Value, id: &ObjectId) -> Option<Self> {
-        let root = openapi::of_document(document, id)?;
+    pub fn from_openapi(document: &Value, id: &ObjectId) -> Option<Self> {
+        let root = openapi::parse_document(document, id)?;
         Some(Self { root, source: SchemaSource::ClusterOpenApi })
     }
 
     /// Reads the schema of one version from a CRD (`apiextensions.k8s.io/v1`).
-    // RENAME: from_crd
-    pub fn of_crd(crd: &Value, version: &str) -> Option<Self> {
+    pub fn from_crd(crd: &Value, version: &str) -> Option<Self> {
         let name = crd.pointer("/metadata/name")?.as_str()?;
         let versions = crd.pointer("/spec/versions")?.as_array()?;
         let schema = versions.iter().find(|entry| entry["name"] == version)?.pointer("/schema/openAPIV3Schema")?;
-        let root = openapi::of_crd(schema);
+        let root = openapi::parse_crd(schema);
         Some(Self { root, source: SchemaSource::Crd { name: name.to_owned() } })
     }
 
     /// Returns the embedded schema of a common Kubernetes kind, or of a Percona kind at the given `operator` version.
     pub fn embedded(id: &ObjectId, operator: Option<&str>) -> Option<Self> {
-        let (root, title) = embedded::embedded(id, operator)?;
+        let (root, title) = embedded::find_schema(id, operator)?;
         Some(Self { root, source: SchemaSource::Embedded { title } })
     }
 
     /// Sets defaults and drops forbidden nulls, as the API server does for a custom resource.
     /// Built-in kinds only get the few defaults that their OpenAPI document lists.
-    // RENAME: apply_defaults
-    pub fn defaulted(&self, value: &mut Value) {
-        defaults::defaulted(value, &self.root);
-        defaults::without_nulls(value, &self.root);
+    pub fn apply_defaults(&self, value: &mut Value) {
+        defaults::apply_defaults(value, &self.root);
+        defaults::remove_nulls(value, &self.root);
     }
 
     /// Returns the paths of fields that the schema neither declares nor preserves, such as `spec.list[].name`.
-    // RENAME: undeclared_fields
-    pub fn undeclared(&self, value: &Value) -> Vec<String> {
+    pub fn undeclared_fields(&self, value: &Value) -> Vec<String> {
         let mut found = Vec::new();
-        defaults::undeclared(value, &self.root, "", &mut found);
+        defaults::collect_undeclared(value, &self.root, "", &mut found);
         found
     }
 

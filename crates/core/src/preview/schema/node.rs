@@ -6,25 +6,21 @@ use std::sync::{Arc, LazyLock};
 use serde_json::Value;
 
 /// The schema of an undeclared field.
-static ANYTHING: LazyLock<Node> = LazyLock::new(Node::anything);
+static ANYTHING: LazyLock<SchemaNode> = LazyLock::new(SchemaNode::anything);
 
 /// The type of a value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-// RENAME: ValueType
-pub enum Form {
+pub enum ValueType {
     /// The schema does not restrict the type.
     Any,
-    // RENAME: String
-    Text,
+    String,
     Integer,
     Number,
-    // RENAME: Boolean
-    Flag,
+    Boolean,
     /// A Kubernetes quantity, such as `1Gi` or `500m`.
     Quantity,
     /// A whole number or a string, such as a port or a percentage.
-    // RENAME: IntOrString
-    IntOrText,
+    IntOrString,
     /// A struct with declared fields, or a map with arbitrary keys.
     Object,
     List,
@@ -53,64 +49,55 @@ pub enum MapMerge {
 
 /// The schema of one field, list item or whole object.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: SchemaNode
-pub struct Node {
+pub struct SchemaNode {
     /// The type, shared by all nodes that refer to the same definition.
-    pub shape: Arc<Shape>,
+    pub shape: Arc<TypeShape>,
     pub default: Option<Value>,
     /// How a server-side apply merges the list.
-    // RENAME: server_merge
-    pub list: ListMerge,
+    pub server_merge: ListMerge,
     /// How a client-side apply (a strategic merge patch) merges the list. Only built-in kinds specify this.
-    // RENAME: client_merge
-    pub client: ListMerge,
+    pub client_merge: ListMerge,
     pub nullable: bool,
 }
 
 /// A type definition.
 #[derive(Debug, Clone, PartialEq)]
-// RENAME: TypeShape
-pub struct Shape {
-    // RENAME: value_type
-    pub form: Form,
+pub struct TypeShape {
+    pub value_type: ValueType,
     /// The fields of an object.
-    pub fields: BTreeMap<String, Node>,
+    pub fields: BTreeMap<String, SchemaNode>,
     /// The schema of a list's items, or of `additionalProperties`.
-    pub inner: Option<Node>,
+    pub inner: Option<SchemaNode>,
     pub map: MapMerge,
     /// `x-kubernetes-preserve-unknown-fields`.
-    // RENAME: preserves_unknown_fields
-    pub preserves: bool,
+    pub preserves_unknown_fields: bool,
     /// Whether this is a whole resource, which implicitly has `apiVersion`, `kind` and `metadata`.
-    // RENAME: is_resource
-    pub embeds: bool,
+    pub is_resource: bool,
 }
 
-impl Shape {
+impl TypeShape {
     /// Creates a type without fields or items.
-    // RENAME: new
-    pub(super) fn of(form: Form) -> Self {
+    pub(super) fn new(form: ValueType) -> Self {
         Self {
-            form,
+            value_type: form,
             fields: BTreeMap::new(),
             inner: None,
             map: MapMerge::Granular,
-            preserves: form == Form::Any,
-            embeds: false,
+            preserves_unknown_fields: form == ValueType::Any,
+            is_resource: false,
         }
     }
 }
 
-impl Node {
+impl SchemaNode {
     /// Creates a node that has no default and is not nullable.
-    // RENAME: new
-    pub(super) fn of(shape: Arc<Shape>) -> Self {
-        Self { shape, default: None, list: ListMerge::Atomic, client: ListMerge::Atomic, nullable: false }
+    pub(super) fn new(shape: Arc<TypeShape>) -> Self {
+        Self { shape, default: None, server_merge: ListMerge::Atomic, client_merge: ListMerge::Atomic, nullable: false }
     }
 
     /// Creates a node that allows any value.
     pub(super) fn anything() -> Self {
-        Self::of(Arc::new(Shape::of(Form::Any)))
+        Self::new(Arc::new(TypeShape::new(ValueType::Any)))
     }
 
     /// Returns the schema of a declared field, or else that of `additionalProperties`.
@@ -120,12 +107,12 @@ impl Node {
 
     /// Returns the schema of a list's items.
     pub fn item(&self) -> Option<&Self> {
-        self.shape.inner.as_ref().filter(|_| self.shape.form == Form::List)
+        self.shape.inner.as_ref().filter(|_| self.shape.value_type == ValueType::List)
     }
 
     /// Returns the schema of a map's values (`additionalProperties`).
     pub fn values(&self) -> Option<&Self> {
-        self.shape.inner.as_ref().filter(|_| self.shape.form == Form::Object)
+        self.shape.inner.as_ref().filter(|_| self.shape.value_type == ValueType::Object)
     }
 
     /// Returns the declared fields, sorted by name.
@@ -144,14 +131,12 @@ impl Node {
     }
 
     /// Returns the schema at a path of field names.
-    // RENAME: descendant
-    pub(in crate::preview) fn at(&self, steps: &[String]) -> &Self {
+    pub(in crate::preview) fn descendant(&self, steps: &[String]) -> &Self {
         steps.iter().fold(self, |node, step| node.field(step))
     }
 
     /// Returns whether `key` is a declared field rather than an arbitrary map key.
-    // RENAME: declares
-    pub(in crate::preview) fn names(&self, key: &str) -> bool {
+    pub(in crate::preview) fn declares(&self, key: &str) -> bool {
         self.shape.fields.contains_key(key)
     }
 

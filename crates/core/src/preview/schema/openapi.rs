@@ -11,7 +11,7 @@ use serde_json::{Map, Value};
 use crate::model::object::ObjectId;
 
 use super::embedded::METADATA;
-use super::node::{Form, ListMerge, MapMerge, Node, Shape};
+use super::node::{ListMerge, MapMerge, SchemaNode, TypeShape, ValueType};
 
 /// The prefix of every `$ref`.
 const DEFINITIONS: &str = "#/components/schemas/";
@@ -20,8 +20,7 @@ const QUANTITY: &str = "io.k8s.apimachinery.pkg.api.resource.Quantity";
 const QUANTITY_PATTERN: &str = r"^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))";
 
 /// Parses the schema of an object's kind from an OpenAPI document.
-// RENAME: parse_document
-pub(super) fn of_document(document: &Value, id: &ObjectId) -> Option<Node> {
+pub(super) fn parse_document(document: &Value, id: &ObjectId) -> Option<SchemaNode> {
     let definitions = document.pointer("/components/schemas")?.as_object()?;
     let is_kind =
         |entry: &Value| entry["kind"] == id.kind && entry["group"] == id.group && entry["version"] == id.version;
@@ -32,25 +31,27 @@ pub(super) fn of_document(document: &Value, id: &ObjectId) -> Option<Node> {
     let mut parser = SchemaParser { definitions: Some(definitions), cache: HashMap::new(), in_progress: Vec::new() };
     let origin = if is_compiled(name) { DefinitionOrigin::Compiled } else { DefinitionOrigin::Custom };
     let mut root = parser.parse_node(schema, origin);
-    Arc::make_mut(&mut root.shape).embeds = true;
+    Arc::make_mut(&mut root.shape).is_resource = true;
     Some(root)
 }
 
 /// Parses the `openAPIV3Schema` of a CRD.
-// RENAME: parse_crd
-pub(super) fn of_crd(schema: &Value) -> Node {
+pub(super) fn parse_crd(schema: &Value) -> SchemaNode {
     let mut parser = SchemaParser { definitions: None, cache: HashMap::new(), in_progress: Vec::new() };
     with_metadata(parser.parse_node(schema, DefinitionOrigin::Custom))
 }
 
 /// Adds `apiVersion`, `kind` and `metadata` to the schema of a custom resource.
-pub(super) fn with_metadata(mut root: Node) -> Node {
+pub(super) fn with_metadata(mut root: SchemaNode) -> SchemaNode {
     let shape = Arc::make_mut(&mut root.shape);
     for name in ["apiVersion", "kind"] {
-        shape.fields.entry(name.to_owned()).or_insert_with(|| Node::of(Arc::new(Shape::of(Form::Text))));
+        shape
+            .fields
+            .entry(name.to_owned())
+            .or_insert_with(|| SchemaNode::new(Arc::new(TypeShape::new(ValueType::String))));
     }
     shape.fields.insert("metadata".to_owned(), METADATA.clone());
-    shape.embeds = true;
+    shape.is_resource = true;
     root
 }
 
@@ -71,16 +72,16 @@ enum DefinitionOrigin {
 struct SchemaParser<'a> {
     /// The targets of `$ref`.
     definitions: Option<&'a Map<String, Value>>,
-    cache: HashMap<&'a str, Node>,
+    cache: HashMap<&'a str, SchemaNode>,
     /// Definitions that are being parsed. A recursive reference to one of them allows any value.
     in_progress: Vec<&'a str>,
 }
 
 impl<'a> SchemaParser<'a> {
-    fn parse_node(&mut self, schema: &'a Value, origin: DefinitionOrigin) -> Node {
+    fn parse_node(&mut self, schema: &'a Value, origin: DefinitionOrigin) -> SchemaNode {
         let mut node = match reference(schema) {
             Some(name) => self.resolve(name),
-            None => Node::of(Arc::new(self.shape(schema, origin))),
+            None => SchemaNode::new(Arc::new(self.shape(schema, origin))),
         };
         if schema["x-kubernetes-map-type"] == "atomic" && node.shape.map == MapMerge::Granular {
             Arc::make_mut(&mut node.shape).map = MapMerge::Atomic;
@@ -88,48 +89,48 @@ impl<'a> SchemaParser<'a> {
         let is_go_zero = |value: &&Value| origin == DefinitionOrigin::Compiled && is_zero(value);
         node.default = schema.get("default").filter(|value| !is_go_zero(value)).cloned();
         node.nullable |= schema["nullable"] == true;
-        if node.shape.form == Form::List {
-            node.list = list_merge(schema);
+        if node.shape.value_type == ValueType::List {
+            node.server_merge = list_merge(schema);
         }
-        node.client = client_merge(schema);
+        node.client_merge = client_merge(schema);
         node
     }
 
     /// Resolves a `$ref`.
-    fn resolve(&mut self, name: &'a str) -> Node {
+    fn resolve(&mut self, name: &'a str) -> SchemaNode {
         if let Some(node) = self.cache.get(name) {
             return node.clone();
         }
         let schema = self.definitions.and_then(|definitions| definitions.get(name));
-        let Some(schema) = schema.filter(|_| !self.in_progress.contains(&name)) else { return Node::anything() };
+        let Some(schema) = schema.filter(|_| !self.in_progress.contains(&name)) else { return SchemaNode::anything() };
         self.in_progress.push(name);
         // Only the embedded documents have named definitions for custom resources, and those names have no dot.
         let origin = if name.contains('.') { DefinitionOrigin::Compiled } else { DefinitionOrigin::Custom };
         let mut node = self.parse_node(schema, origin);
         self.in_progress.pop();
         let has_no_fields =
-            node.shape.form == Form::Object && node.shape.fields.is_empty() && node.shape.inner.is_none();
+            node.shape.value_type == ValueType::Object && node.shape.fields.is_empty() && node.shape.inner.is_none();
         if name == QUANTITY {
-            node = Node::of(Arc::new(Shape::of(Form::Quantity)));
+            node = SchemaNode::new(Arc::new(TypeShape::new(ValueType::Quantity)));
         } else if has_no_fields {
             // `RawExtension`, `FieldsV1`: a Go type without fields writes its own JSON.
-            node = Node::anything();
+            node = SchemaNode::anything();
         }
         self.cache.insert(name, node.clone());
         node
     }
 
     /// Parses a schema that is not a reference.
-    fn shape(&mut self, schema: &'a Value, origin: DefinitionOrigin) -> Shape {
-        let mut shape = Shape::of(value_type(schema));
-        shape.preserves |= schema["x-kubernetes-preserve-unknown-fields"] == true;
-        shape.embeds = schema["x-kubernetes-embedded-resource"] == true;
+    fn shape(&mut self, schema: &'a Value, origin: DefinitionOrigin) -> TypeShape {
+        let mut shape = TypeShape::new(value_type(schema));
+        shape.preserves_unknown_fields |= schema["x-kubernetes-preserve-unknown-fields"] == true;
+        shape.is_resource = schema["x-kubernetes-embedded-resource"] == true;
         for (name, field) in schema["properties"].as_object().into_iter().flatten() {
             shape.fields.insert(name.clone(), self.parse_node(field, origin));
         }
         shape.inner = match (&schema["additionalProperties"], schema.get("items")) {
             (values @ Value::Object(_), None) => Some(self.parse_node(values, origin)),
-            (Value::Bool(true), None) => Some(Node::anything()),
+            (Value::Bool(true), None) => Some(SchemaNode::anything()),
             (_, items) => items.map(|items| self.parse_node(items, origin)),
         };
         shape
@@ -142,22 +143,22 @@ fn reference(schema: &Value) -> Option<&str> {
     schema.get("$ref").or_else(wrapped)?.as_str()?.strip_prefix(DEFINITIONS)
 }
 
-fn value_type(schema: &Value) -> Form {
+fn value_type(schema: &Value) -> ValueType {
     let has_keyword = |keyword: &str| schema.get(keyword).is_some();
     if schema["x-kubernetes-int-or-string"] == true || schema["format"] == "int-or-string" {
         let is_quantity = schema["pattern"].as_str().is_some_and(|pattern| pattern.starts_with(QUANTITY_PATTERN));
-        return if is_quantity { Form::Quantity } else { Form::IntOrText };
+        return if is_quantity { ValueType::Quantity } else { ValueType::IntOrString };
     }
     match schema["type"].as_str() {
-        Some("string") => Form::Text,
-        Some("integer") => Form::Integer,
-        Some("number") => Form::Number,
-        Some("boolean") => Form::Flag,
-        Some("array") => Form::List,
-        Some("object") => Form::Object,
-        _ if has_keyword("properties") || has_keyword("additionalProperties") => Form::Object,
-        _ if has_keyword("items") => Form::List,
-        _ => Form::Any,
+        Some("string") => ValueType::String,
+        Some("integer") => ValueType::Integer,
+        Some("number") => ValueType::Number,
+        Some("boolean") => ValueType::Boolean,
+        Some("array") => ValueType::List,
+        Some("object") => ValueType::Object,
+        _ if has_keyword("properties") || has_keyword("additionalProperties") => ValueType::Object,
+        _ if has_keyword("items") => ValueType::List,
+        _ => ValueType::Any,
     }
 }
 

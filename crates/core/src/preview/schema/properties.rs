@@ -5,7 +5,7 @@ use proptest::sample::select;
 use serde_json::{Map, Value, json};
 
 use super::tests::with_spec;
-use super::{Node, Schema};
+use super::{KindSchema, SchemaNode};
 
 /// Returns a schema that uses every feature and nests itself `depth` times.
 fn schema(depth: usize) -> Value {
@@ -24,7 +24,7 @@ fn schema(depth: usize) -> Value {
     json!({"type": "object", "properties": fields, "required": ["a", "c"]})
 }
 
-fn test_schema() -> Schema {
+fn test_schema() -> KindSchema {
     with_spec(&schema(2))
 }
 
@@ -63,9 +63,9 @@ fn respell(value: &Value) -> Value {
     }
 }
 
-fn with_defaults(schema: &Schema, value: &Value) -> Value {
+fn with_defaults(schema: &KindSchema, value: &Value) -> Value {
     let mut value = value.clone();
-    schema.defaulted(&mut value);
+    schema.apply_defaults(&mut value);
     value
 }
 
@@ -75,14 +75,14 @@ proptest! {
         let schema = test_schema();
         let filled = with_defaults(&schema, &value);
         prop_assert_eq!(&with_defaults(&schema, &filled), &filled);
-        let before = schema.undeclared(&value);
-        prop_assert!(schema.undeclared(&filled).iter().all(|path| before.contains(path)));
+        let before = schema.undeclared_fields(&value);
+        prop_assert!(schema.undeclared_fields(&filled).iter().all(|path| before.contains(path)));
     }
 
     #[test]
     fn semantic_equality_is_an_equivalence(first in values(), second in values(), third in values()) {
         let schema = test_schema();
-        let same = |first: &Value, other: &Value| schema.root.same(first, other);
+        let same = |first: &Value, other: &Value| schema.root.are_equivalent(first, other);
         prop_assert!(same(&first, &first));
         prop_assert_eq!(same(&first, &second), same(&second, &first));
         prop_assert!(!(same(&first, &second) && same(&second, &third)) || same(&first, &third));
@@ -92,22 +92,22 @@ proptest! {
     fn defaulting_preserves_semantic_equality(value in values()) {
         let schema = test_schema();
         let other = equivalent_value(&schema, &value);
-        prop_assert!(schema.root.same(&value, &other), "{value} {other}");
+        prop_assert!(schema.root.are_equivalent(&value, &other), "{value} {other}");
         let first = with_defaults(&schema, &value);
         let second = with_defaults(&schema, &other);
-        prop_assert!(schema.root.same(&first, &second), "{first} {second}");
+        prop_assert!(schema.root.are_equivalent(&first, &second), "{first} {second}");
     }
 }
 
 /// Returns a value with the same meaning but a different spelling.
-fn equivalent_value(schema: &Schema, value: &Value) -> Value {
+fn equivalent_value(schema: &KindSchema, value: &Value) -> Value {
     let mut other = respell(value);
     restore_plain_strings(&mut other, value, Some(&schema.root));
     other
 }
 
 /// Undoes `respell` for strings that the schema does not declare as quantities.
-fn restore_plain_strings(other: &mut Value, value: &Value, node: Option<&Node>) {
+fn restore_plain_strings(other: &mut Value, value: &Value, node: Option<&SchemaNode>) {
     match (other, value) {
         (Value::Object(map), Value::Object(original)) => {
             for (name, other) in map {
@@ -116,10 +116,12 @@ fn restore_plain_strings(other: &mut Value, value: &Value, node: Option<&Node>) 
         }
         (Value::Array(list), Value::Array(original)) => {
             for (other, original) in list.iter_mut().zip(original) {
-                restore_plain_strings(other, original, node.and_then(Node::item));
+                restore_plain_strings(other, original, node.and_then(SchemaNode::item));
             }
         }
-        (other @ Value::String(_), _) if node.is_none_or(|node| node.shape.form != super::Form::Quantity) => {
+        (other @ Value::String(_), _)
+            if node.is_none_or(|node| node.shape.value_type != super::ValueType::Quantity) =>
+        {
             *other = value.clone();
         }
         _ => {}

@@ -2,13 +2,13 @@
 
 use serde_json::{Value, json};
 
-use super::{ListMerge, MapMerge, Node, Schema};
+use super::{KindSchema, ListMerge, MapMerge, SchemaNode};
 use crate::model::object::ObjectId;
 
 /// Returns the schema of a CRD, given the schema of its `spec`.
-pub(super) fn with_spec(spec: &Value) -> Schema {
+pub(super) fn with_spec(spec: &Value) -> KindSchema {
     let schema = json!({"type": "object", "properties": {"spec": spec}});
-    Schema::of_crd(&crd(&schema), "v1").unwrap()
+    KindSchema::from_crd(&crd(&schema), "v1").unwrap()
 }
 
 /// Returns a CRD with one version.
@@ -25,12 +25,12 @@ fn id(group: &str, version: &str, kind: &str) -> ObjectId {
 /// Returns `spec` with the defaults of `schema` applied.
 fn defaulted(schema: &Value, spec: &Value) -> Value {
     let mut value = json!({ "spec": spec });
-    with_spec(schema).defaulted(&mut value);
+    with_spec(schema).apply_defaults(&mut value);
     value["spec"].take()
 }
 
 /// Parses the schema of a `spec`.
-fn spec(schema: &Value) -> Node {
+fn spec(schema: &Value) -> SchemaNode {
     with_spec(schema).root.child("spec").unwrap().clone()
 }
 
@@ -89,7 +89,7 @@ fn lists_undeclared_fields() {
         "open": {"b": {"c": 1}, "shut": {"a": "", "b": 1}}, "bare": {"b": 1}, "text": "t",
         "pod": {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": "n"}, "spec": {}}});
     let object = json!({"apiVersion": "g/v1", "kind": "K", "metadata": {"any": 1}, "other": 1, "spec": spec});
-    let mut found = with_spec(&schema).undeclared(&object);
+    let mut found = with_spec(&schema).undeclared_fields(&object);
     found.sort();
     let below_spec =
         ["bare.b", "list[].b", "map.x.b", "no", "open.shut.b", "pod.spec"].map(|path| format!("spec.{path}"));
@@ -104,8 +104,9 @@ fn only_declared_quantities_are_compared_numerically() {
         "port": {"anyOf": [{"type": "integer"}, {"type": "string"}], "x-kubernetes-int-or-string": true},
         "text": {"type": "string"},
     }});
-    let is_same =
-        |name: &str, first: Value, second: Value| spec(&schema).same(&json!({name: first}), &json!({name: second}));
+    let is_same = |name: &str, first: Value, second: Value| {
+        spec(&schema).are_equivalent(&json!({name: first}), &json!({name: second}))
+    };
     assert!(is_same("amount", json!("1Gi"), json!("1024Mi")));
     assert!(is_same("amount", json!(0.5), json!("500m")));
     assert!(is_same("amount", json!(2), json!("2")));
@@ -119,10 +120,10 @@ fn only_declared_quantities_are_compared_numerically() {
 #[test]
 fn null_equals_missing_unless_nullable() {
     let schema = json!({"type": "object", "properties": {"plain": {"type": "string"}, "null": {"type": "string", "nullable": true}}});
-    assert!(spec(&schema).same(&json!({"plain": null}), &json!({})));
-    assert!(!spec(&schema).same(&json!({"null": null}), &json!({})));
-    assert!(!spec(&schema).same(&json!({"plain": ""}), &json!({})));
-    assert!(Schema::unknown().root.same(&json!({"a": {"b": null}}), &json!({"a": {}})));
+    assert!(spec(&schema).are_equivalent(&json!({"plain": null}), &json!({})));
+    assert!(!spec(&schema).are_equivalent(&json!({"null": null}), &json!({})));
+    assert!(!spec(&schema).are_equivalent(&json!({"plain": ""}), &json!({})));
+    assert!(KindSchema::unknown().root.are_equivalent(&json!({"a": {"b": null}}), &json!({"a": {}})));
 }
 
 #[test]
@@ -135,7 +136,7 @@ fn lists_and_maps_merge_as_the_schema_says() {
         "whole": {"type": "object", "x-kubernetes-map-type": "atomic"},
     }});
     let spec = spec(&schema);
-    let list = |name: &str| spec.child(name).unwrap().list.clone();
+    let list = |name: &str| spec.child(name).unwrap().server_merge.clone();
     let keys = ["a", "b"].map(str::to_owned).to_vec();
     assert_eq!([list("plain"), list("set"), list("map")], [ListMerge::Atomic, ListMerge::Set, ListMerge::Map(keys)]);
     assert_eq!(spec.child("whole").unwrap().shape.map, MapMerge::Atomic);
@@ -158,31 +159,31 @@ fn a_document_is_read_through_its_references() {
         "io.k8s.apimachinery.pkg.api.resource.Quantity": {"oneOf": [{"type": "string"}, {"type": "number"}]},
         "io.k8s.apimachinery.pkg.runtime.RawExtension": {"type": "object"},
     }}});
-    let schema = Schema::of_document(&document, &id("g", "v1", "Thing")).unwrap();
+    let schema = KindSchema::from_openapi(&document, &id("g", "v1", "Thing")).unwrap();
     let list = schema.root.child("list").unwrap();
-    assert_eq!(list.client, ListMerge::Map(vec!["name".to_owned()]));
+    assert_eq!(list.client_merge, ListMerge::Map(vec!["name".to_owned()]));
     let mut value = json!({"list": [{"part": {"any": 1}}], "raw": {"kept": 1}});
-    schema.defaulted(&mut value);
+    schema.apply_defaults(&mut value);
     assert_eq!(value, json!({"list": [{"protocol": "TCP", "part": {"any": 1}}], "raw": {"kept": 1}}));
-    assert!(schema.root.same(&json!({"limits": {"cpu": 1}}), &json!({"limits": {"cpu": "1000m"}})));
-    assert_eq!(Schema::of_document(&document, &id("g", "v2", "Thing")), None);
+    assert!(schema.root.are_equivalent(&json!({"limits": {"cpu": 1}}), &json!({"limits": {"cpu": "1000m"}})));
+    assert_eq!(KindSchema::from_openapi(&document, &id("g", "v2", "Thing")), None);
     assert_eq!(schema.source.to_string(), "the cluster's OpenAPI");
 }
 
 #[test]
 fn unknown_kind_has_atomic_lists_and_no_defaults() {
-    let schema = Schema::unknown();
+    let schema = KindSchema::unknown();
     let mut value = json!({"apiVersion": "g/v1", "spec": {"any": [1, null, {"a": null}]}});
     let before = value.clone();
-    schema.defaulted(&mut value);
+    schema.apply_defaults(&mut value);
     assert_eq!((value, schema.source.to_string()), (before, "none".to_owned()));
-    assert_eq!((schema.root.list.clone(), schema.root.shape.map), (ListMerge::Atomic, MapMerge::Granular));
+    assert_eq!((schema.root.server_merge.clone(), schema.root.shape.map), (ListMerge::Atomic, MapMerge::Granular));
 }
 
 #[test]
 fn embedded_tables_are_found_by_kind_and_operator() {
     let source = |group: &str, kind: &str, operator: Option<&str>| {
-        Schema::embedded(&id(group, "v1", kind), operator).map(|schema| schema.source.to_string())
+        KindSchema::embedded(&id(group, "v1", kind), operator).map(|schema| schema.source.to_string())
     };
     let cluster = |operator| source("pxc.percona.com", "PerconaXtraDBCluster", operator);
     assert_eq!(cluster(Some("1.20.0")).unwrap(), "operator 1.20.0 (embedded)");
@@ -193,6 +194,9 @@ fn embedded_tables_are_found_by_kind_and_operator() {
     assert_eq!(source("", "Secret", None).unwrap(), "Kubernetes 1.34 (embedded)");
     assert_eq!(source("apps", "Deployment", Some("1.20.0")).unwrap(), "Kubernetes 1.34 (embedded)");
     assert_eq!(source("example.com", "Deployment", None), None);
-    let operator = Schema::embedded(&id("pxc.percona.com", "v1", "PerconaXtraDBCluster"), Some("1.20.0")).unwrap();
-    assert_eq!(operator.root.child("metadata").unwrap().child("finalizers").unwrap().list.clone(), ListMerge::Set);
+    let operator = KindSchema::embedded(&id("pxc.percona.com", "v1", "PerconaXtraDBCluster"), Some("1.20.0")).unwrap();
+    assert_eq!(
+        operator.root.child("metadata").unwrap().child("finalizers").unwrap().server_merge.clone(),
+        ListMerge::Set
+    );
 }

@@ -10,7 +10,7 @@ mod tests;
 mod userinfo;
 mod value;
 
-pub use multiline::Before;
+pub use multiline::MultilineRedactor;
 
 use std::ops::{Range, RangeInclusive};
 use std::sync::{LazyLock, OnceLock};
@@ -62,21 +62,18 @@ fn compile(pattern: &str) -> Regex {
 }
 
 /// Redacts everything in a single line that looks like a secret.
-// RENAME: redact_line
-pub fn masked_line(line: &str) -> String {
+pub fn redact_line(line: &str) -> String {
     replace_ranges(line, &find_secret_ranges(line))
 }
 
 /// Redacts everything in a text that looks like a secret, including secrets that span lines.
-// RENAME: redact_lines
-pub fn masked_lines(text: &str) -> String {
-    let mut redactor = Before::default();
-    text.split('\n').map(|line| redactor.line(line)).collect::<Vec<_>>().join("\n")
+pub fn redact_lines(text: &str) -> String {
+    let mut redactor = MultilineRedactor::default();
+    text.split('\n').map(|line| redactor.redact_next(line)).collect::<Vec<_>>().join("\n")
 }
 
 /// Decodes a log line, and strips ANSI escapes and trailing whitespace.
-// RENAME: decode_log_line
-pub fn bare(line: &[u8]) -> String {
+pub fn decode_log_line(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line);
     let text =
         if memchr(b'\x1b', line).is_none() { text } else { ANSI_ESCAPES.replace_all(&text, "").into_owned().into() };

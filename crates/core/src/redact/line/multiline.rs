@@ -9,7 +9,7 @@ use memchr::{memchr, memrchr};
 use regex::Regex;
 
 use super::rule::VARIABLE_KEYWORDS;
-use super::{REDACTED, bare, compile, find_secret_ranges, masked_line};
+use super::{REDACTED, compile, decode_log_line, find_secret_ranges, redact_line};
 
 /// A private key without an end marker is assumed to end after this many lines.
 const MAX_KEY_LINES: usize = 400;
@@ -58,15 +58,13 @@ enum OpenConstruct {
 
 /// Redacts consecutive lines of a text, taking the previous lines into account.
 #[derive(Debug, Default)]
-// RENAME: MultilineRedactor
-pub struct Before {
+pub struct MultilineRedactor {
     state: OpenConstruct,
 }
 
-impl Before {
+impl MultilineRedactor {
     /// Redacts the next line.
-    // RENAME: redact_next
-    pub fn line(&mut self, line: &str) -> String {
+    pub fn redact_next(&mut self, line: &str) -> String {
         let state = self.state;
         self.advance(line);
         let indent = line.len() - line.trim_start().len();
@@ -75,19 +73,18 @@ impl Before {
             OpenConstruct::Block(key_indent) if indent > key_indent => format!("{}{REDACTED}", &line[..indent]),
             OpenConstruct::Variable if !VALUE_BLOCK.is_match(line) => match VALUE.find(line) {
                 Some(value) if value.end() < line.len() => format!("{}{REDACTED}", &line[..value.end()]),
-                _ => masked_line(line),
+                _ => redact_line(line),
             },
             OpenConstruct::Quote(quote) => match line.split_once(quote) {
-                Some((_, rest)) => format!("{REDACTED}{quote}{}", masked_line(rest)),
-                None => masked_line(line),
+                Some((_, rest)) => format!("{REDACTED}{quote}{}", redact_line(rest)),
+                None => redact_line(line),
             },
-            _ => masked_line(line),
+            _ => redact_line(line),
         }
     }
 
     /// Returns whether the next line can be redacted without knowing the previous ones.
-    // RENAME: is_idle
-    pub fn is_silent(&self) -> bool {
+    pub fn is_idle(&self) -> bool {
         self.state == OpenConstruct::Nothing
     }
 
@@ -102,18 +99,18 @@ impl Before {
                 let start = memrchr(b'\n', &lines[offset..found]).map_or(offset, |end| offset + end + 1);
                 // The previous line may hold the name for a `value: |`.
                 if start > offset {
-                    self.advance(&bare(last_line(&lines[offset..start])));
+                    self.advance(&decode_log_line(last_line(&lines[offset..start])));
                 }
                 offset = start;
             }
             let end = memchr(b'\n', &lines[offset..]).map_or(lines.len(), |end| offset + end);
-            self.advance(&bare(&lines[offset..end]));
+            self.advance(&decode_log_line(&lines[offset..end]));
             offset = end + 1;
             processed_to = offset;
         }
         // A variable name or an open quote only affects the next line, so only the last line matters.
         if processed_to < lines.len() {
-            self.advance(&bare(last_line(&lines[processed_to..])));
+            self.advance(&decode_log_line(last_line(&lines[processed_to..])));
         }
     }
 
@@ -157,8 +154,8 @@ mod tests {
     use super::*;
 
     fn redact_all(lines: &str) -> String {
-        let mut redactor = Before::default();
-        lines.split('\n').map(|line| redactor.line(line)).collect::<Vec<_>>().join("\n")
+        let mut redactor = MultilineRedactor::default();
+        lines.split('\n').map(|line| redactor.redact_next(line)).collect::<Vec<_>>().join("\n")
     }
 
     #[test]
@@ -192,15 +189,15 @@ mod tests {
         let log = "a\n-----BEGIN RSA PRIVATE KEY-----\nb\nc\n-----END RSA PRIVATE KEY-----\nd\npassword: |\n  e\n  f\ng\n\
                    - name: A_KEY\n  value: h\n  value: i\nPASS=\"j\nk\" l\nm";
         let lines: Vec<&str> = log.split('\n').collect();
-        let mut reference = Before::default();
+        let mut reference = MultilineRedactor::default();
         for (index, line) in lines.iter().enumerate() {
-            let expected = reference.line(line);
+            let expected = reference.redact_next(line);
             for from in 0..=index {
-                let mut redactor = Before::default();
+                let mut redactor = MultilineRedactor::default();
                 let part = |lines: &[&str]| lines.iter().flat_map(|line| [line, "\n"]).collect::<String>();
                 redactor.skip(part(&lines[..from]).as_bytes());
                 redactor.skip(part(&lines[from..index]).as_bytes());
-                assert_eq!(redactor.line(line), expected, "{line} from {from}");
+                assert_eq!(redactor.redact_next(line), expected, "{line} from {from}");
             }
         }
     }

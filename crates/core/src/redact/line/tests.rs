@@ -39,10 +39,10 @@ const LINES_WITH_SECRETS: [&str; 28] = [
 #[test]
 fn hides_secrets_in_every_form() {
     for line in LINES_WITH_SECRETS {
-        let masked = masked_line(line);
+        let masked = redact_line(line);
         assert!(!masked.contains("sesame"), "{masked}");
         assert!(masked.contains("***"), "{masked}");
-        assert_eq!(masked_line(&masked), masked, "masking twice is masking once");
+        assert_eq!(redact_line(&masked), masked, "masking twice is masking once");
     }
 }
 
@@ -69,7 +69,7 @@ fn leaves_sentences_about_keys_as_they_are() {
         "list: https://minio:9000: no answer",
         "date -u +%H:%M; nc -p 9000 -u minio",
     ] {
-        assert_eq!(masked_line(line), line);
+        assert_eq!(redact_line(line), line);
     }
 }
 
@@ -81,7 +81,7 @@ proptest! {
         before in prop::sample::select(&["MYSQL_PWD=", "--password=", "xtrabackup_password = ", "root_password: ", "password='"][..]),
     ) {
         let after = if before.ends_with('\'') { "'" } else { "" };
-        let masked = masked_line(&format!("+ x {before}{password}{after} y"));
+        let masked = redact_line(&format!("+ x {before}{password}{after} y"));
         // A value that looks like an unclosed list is redacted to the end of the line.
         let is_list = password.starts_with(['[', '{', '(']);
         prop_assert!(!masked.contains(&password) && (is_list || masked.ends_with(" y")), "{}", masked);

@@ -47,10 +47,10 @@ fn finds_keys_pairs_headers_and_scripts_but_no_references() {
 #[test]
 fn recognizes_sensitive_keys_in_any_spelling() {
     for key in ["password", "passwd", "accessKey", "secret-key", "SECRET_ID", "x/api.key", "clientSecret"] {
-        assert!(speaks_of_secrets(key), "{key}");
+        assert!(is_sensitive_key(key), "{key}");
     }
     for key in ["secretName", "key", "topologyKey", "namespace"] {
-        assert!(!speaks_of_secrets(key), "{key}");
+        assert!(!is_sensitive_key(key), "{key}");
     }
 }
 

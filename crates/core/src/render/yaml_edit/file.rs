@@ -26,7 +26,7 @@ impl YamlFile {
     /// Returns `None` if the file is not valid YAML, or if its documents cannot be told apart.
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         let text = encoding::text(bytes).ok()?;
-        let values = yaml::documents(&text).ok()?;
+        let values = yaml::parse_documents(&text).ok()?;
         let texts = split_documents(&text);
         (texts.len() == values.len()).then(|| Self { original: bytes.to_vec(), values, texts })
     }
@@ -57,10 +57,10 @@ impl YamlFile {
         Some(())
     }
 
-    /// Returns the edited file in its original encoding, or `None` if it does not parse to [`Self::documents`].
+    /// Returns the edited file in its original encoding, or `None` if it does not parse to [`Self::parse_documents`].
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
         let text = self.texts.concat();
-        (yaml::documents(&text).ok()? == self.values).then(|| encode_like(&self.original, &text))
+        (yaml::parse_documents(&text).ok()? == self.values).then(|| encode_like(&self.original, &text))
     }
 }
 

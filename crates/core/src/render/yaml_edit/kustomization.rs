@@ -9,7 +9,7 @@ mod properties;
 #[cfg(test)]
 mod tests;
 
-pub use item::{Item, PatchTarget};
+pub use item::{KustomizationItem, PatchTarget};
 
 use serde_json::Value;
 
@@ -29,8 +29,7 @@ const CREATED_MARKER: &str = "# added by leeward";
 ///
 /// # Errors
 /// Refuses invalid YAML, several documents, a list that is shared through an anchor, and `components` in flow style.
-// RENAME: insert_item
-pub fn insert(file: &[u8], item: &Item) -> Result<Vec<u8>, Failure> {
+pub fn insert_item(file: &[u8], item: &KustomizationItem) -> Result<Vec<u8>, Failure> {
     let is_hidden = |c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}');
     if item.lines().concat().contains(is_hidden) {
         return Err(refused(format!("`{}` or its target has a hidden character", item.path.escape_debug())));
@@ -64,8 +63,7 @@ pub fn insert(file: &[u8], item: &Item) -> Result<Vec<u8>, Failure> {
 ///
 /// # Errors
 /// Refuses a file that is not one mapping, or in which other values would change too, for example through an alias.
-// RENAME: remove_item
-pub fn take_back(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> {
+pub fn remove_item(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> {
     let text = encoding::text(file).map_err(refused)?;
     let document = parse_mapping(&text)?;
 
@@ -85,7 +83,7 @@ pub fn take_back(file: &[u8], path: &str) -> Result<Option<Vec<u8>>, Failure> {
 }
 
 /// Returns the text with `item` at the end of the list `key`, provided that it parses to `expected`.
-fn append_to_list(source: &SourceText, key: &str, item: &Item, expected: &Value) -> Option<String> {
+fn append_to_list(source: &SourceText, key: &str, item: &KustomizationItem, expected: &Value) -> Option<String> {
     let text = &source.text;
     let root = Collection::parse_root(text)?;
     let field_index = root.find_field(key);
@@ -159,7 +157,7 @@ fn remove_from_list(source: &SourceText, mut document: Value, key: &str, index: 
 
 /// Returns whether the text of a list entry is still as [`insert_item`] writes it for `value`.
 fn is_as_inserted(entry_text: &str, value: &Value, is_json: bool) -> bool {
-    let Some(item) = Item::from_value(value) else { return false };
+    let Some(item) = KustomizationItem::from_value(value) else { return false };
     if item.key() == item::PATCHES && entry_text == format_flow_entry(None, value, is_json) {
         return true;
     }
@@ -169,7 +167,7 @@ fn is_as_inserted(entry_text: &str, value: &Value, is_json: bool) -> bool {
 }
 
 fn parse_mapping(text: &str) -> Result<Value, Failure> {
-    let mut documents = yaml::documents(text)?;
+    let mut documents = yaml::parse_documents(text)?;
     match documents.pop() {
         Some(document) if document.is_object() && documents.is_empty() => Ok(document),
         _ => Err(refused("the file is not one mapping").hint("write one `key:` per line")),
@@ -188,7 +186,7 @@ fn has_path(entry: &Value, path: &str) -> bool {
     entry.as_str().or_else(|| entry["path"].as_str()).is_some_and(|listed| normalize(listed) == normalize(path))
 }
 
-fn cannot_insert_error(text: &str, item: &Item) -> Failure {
+fn cannot_insert_error(text: &str, item: &KustomizationItem) -> Failure {
     let key = item.key();
     if text.trim_start().starts_with('{') {
         return refused("the file is written in JSON or flow style").hint("write one `key:` per line, without braces");

@@ -17,7 +17,7 @@ mod write;
 
 pub use diff::KeyRename;
 pub use file::{YamlFile, apply_difference};
-pub use kustomization::{Item, PatchTarget, insert, take_back};
+pub use kustomization::{KustomizationItem, PatchTarget, insert_item, remove_item};
 pub(super) use write::write_document;
 
 use serde_json::Value;
@@ -27,7 +27,7 @@ use crate::model::yaml;
 
 /// Returns whether `text` is a single document with the value `expected`.
 fn parses_to(text: &str, expected: &Value) -> bool {
-    yaml::documents(text).is_ok_and(|documents| documents == std::slice::from_ref(expected))
+    yaml::parse_documents(text).is_ok_and(|documents| documents == std::slice::from_ref(expected))
 }
 
 /// Encodes `text` with the encoding and the byte order mark of the file `original`.

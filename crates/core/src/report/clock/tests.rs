@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::*;
-use crate::diagnose::clock::{BinlogClock, Pitr};
+use crate::diagnose::clock::{BinlogClock, PitrCoverage};
 use crate::model::binlog::BinlogExpiry;
 
 /// Returns the clock of an outage.
@@ -37,7 +37,7 @@ fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
     unprotected.clock.act_before = None;
 
     let mut writer = TextWriter::default();
-    urgent(&mut writer, [&clock(), &unprotected]);
+    write_summary(&mut writer, [&clock(), &unprotected]);
 
     let text = writer.finish().to_string();
     assert!(text.lines().next().unwrap().contains("eu:shop/db: all data"), "{text}");
@@ -46,7 +46,7 @@ fn a_cluster_without_a_backup_comes_before_the_nearest_deadline() {
 #[test]
 fn details_start_with_the_deadline_and_end_with_assumptions() {
     assert_eq!(
-        lines(&clock()),
+        detail_lines(&clock()),
         [
             "act before: 2026-11-29 03:01 UTC: after that, nodes may purge binlogs that no storage has; their changes are then lost until the next full backup",
             "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (binlogs after `cron-a`)",
@@ -67,7 +67,7 @@ fn details_start_with_the_deadline_and_end_with_assumptions() {
 
 #[test]
 fn a_duration_has_its_two_largest_units() {
-    let formatted = [-5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000].map(lasting);
+    let formatted = [-5, 59, 60, 2_460, 3_600, 25_920, 86_400, 285_120, 31_536_000].map(format_duration);
     let expected =
         ["less than a minute", "less than a minute", "1 min", "41 min", "1 h", "7 h 12 min", "1 d", "3 d 7 h", "365 d"];
     assert_eq!(formatted, expected);
@@ -75,14 +75,14 @@ fn a_duration_has_its_two_largest_units() {
 
 #[test]
 fn all_data_is_at_risk_without_a_backup_unless_only_git_was_read() {
-    let report = |clock: RiskClock| ClockReport::of(&clock, "pxc/cluster1");
+    let report = |clock: RiskClock| ClockReport::new(&clock, "pxc/cluster1");
     let restorable = None;
     let at_risk_seconds = None;
     let without_backup =
         RiskClock { restorable, at_risk_seconds, newest_backup: None, act_before: None, ..clock().clock };
-    assert_eq!(lines(&report(without_backup.clone()))[0], "at risk now: all data: there is no usable backup");
+    assert_eq!(detail_lines(&report(without_backup.clone()))[0], "at risk now: all data: there is no usable backup");
     let git = RiskClock { from: ClockFrom::Git, binlogs: None, lifecycle: None, ..without_backup };
-    assert_eq!(lines(&report(git))[0], "point in time: reaches to 2026-11-22 03:01 UTC");
+    assert_eq!(detail_lines(&report(git))[0], "point in time: reaches to 2026-11-22 03:01 UTC");
 }
 
 #[test]
@@ -90,23 +90,23 @@ fn describes_passed_deadlines_gaps_and_disabled_expiry() {
     let mut clock = clock();
     let deadline = clock.clock.act_before.as_mut().unwrap();
     deadline.is_past = true;
-    assert!(lines(&clock)[0].contains("nodes may have purged binlogs"), "{}", lines(&clock)[0]);
+    assert!(detail_lines(&clock)[0].contains("nodes may have purged binlogs"), "{}", detail_lines(&clock)[0]);
     clock.clock.act_before.as_mut().unwrap().reason = FirstLoss::NewestExpires;
-    assert!(lines(&clock)[0].ends_with("the bucket's lifecycle rule may have deleted the newest good backup"));
+    assert!(detail_lines(&clock)[0].ends_with("the bucket's lifecycle rule may have deleted the newest good backup"));
     let state = PitrState::Gap;
     let backup = Some("cron-a".to_owned());
-    clock.clock.point_in_time = Pitr { state, until: None, backup, failed_storage: None };
-    assert!(lines(&clock).contains(
+    clock.clock.point_in_time = PitrCoverage { state, until: None, backup, failed_storage: None };
+    assert!(detail_lines(&clock).contains(
         &"point in time: binlogs after `cron-a` have a gap: it does not work until the next full backup".to_owned()
     ));
-    clock.clock.binlogs = Some(BinlogClock { expiry: BinlogExpiry::told(0), safe_until: None });
-    assert!(lines(&clock).contains(&"binlogs: the nodes never purge them by age".to_owned()));
+    clock.clock.binlogs = Some(BinlogClock { expiry: BinlogExpiry::from_user(0), safe_until: None });
+    assert!(detail_lines(&clock).contains(&"binlogs: the nodes never purge them by age".to_owned()));
 }
 
 #[test]
 fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     let mut clock = clock();
-    let point = |at: &str, needs: Option<&str>| Restorable {
+    let point = |at: &str, needs: Option<&str>| RestorePoint {
         at: at.parse().unwrap(),
         backup: "cron-a".to_owned(),
         by_binlogs: false,
@@ -116,13 +116,13 @@ fn a_backup_on_a_failed_storage_is_restorable_only_once_it_is_back() {
     clock.clock.restorable_without_failed = Some(point("2026-11-19T03:07:00Z", None));
     clock.clock.point_in_time.failed_storage = Some("minio-a-binlogs".to_owned());
     let risk = "at risk now: the changes of the last 7 h 12 min. You can restore to 2026-11-22 03:01 UTC (end of `cron-a`) once `minio-a` is back. Until then ";
-    assert_eq!(lines(&clock)[1], format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)"));
+    assert_eq!(detail_lines(&clock)[1], format!("{risk}only to 2026-11-19 03:07 UTC (end of `cron-a`)"));
     assert_eq!(
-        lines(&clock)[3],
+        detail_lines(&clock)[3],
         "point in time: reaches to 2026-11-22 03:01 UTC, into `minio-a-binlogs`, which failed"
     );
     (clock.clock.restorable_without_failed, clock.clock.newest_elsewhere) = (None, None);
-    assert_eq!(lines(&clock)[1], format!("{risk}nothing can be restored"));
+    assert_eq!(detail_lines(&clock)[1], format!("{risk}nothing can be restored"));
     let newest = "newest backup: 2026-11-21 03:07 UTC (`daily` on `minio-a`); none on another storage";
-    assert_eq!(lines(&clock)[2], newest);
+    assert_eq!(detail_lines(&clock)[2], newest);
 }

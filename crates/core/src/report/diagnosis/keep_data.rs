@@ -5,13 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnose::Going;
-use crate::model::shell::operand;
+use crate::diagnose::PendingDeletion;
+use crate::model::shell::quoted_operand;
 
 const BACKUP_RESOURCE: &str = "perconaxtradbclusterbackups.pxc.percona.com";
 
 /// Returns one command for each group of Backups that have the same finalizer at the same index.
-pub(super) fn commands(namespace: &str, deleting: &[Going]) -> Vec<String> {
+pub(super) fn commands(namespace: &str, deleting: &[PendingDeletion]) -> Vec<String> {
     let mut groups: BTreeMap<(usize, &str), Vec<&str>> = BTreeMap::new();
     for backup in deleting {
         groups.entry((backup.index, &backup.finalizer)).or_default().push(&backup.name);
@@ -26,9 +26,9 @@ fn command(namespace: &str, index: usize, finalizer: &str, names: &[&str]) -> Op
         {"op": "test", "path": path, "value": finalizer},
         {"op": "remove", "path": path},
     ]);
-    let patch = operand(&patch.to_string())?;
-    let namespace = operand(namespace)?;
-    let names: Vec<String> = names.iter().map(|name| operand(name)).collect::<Option<_>>()?;
+    let patch = quoted_operand(&patch.to_string())?;
+    let namespace = quoted_operand(namespace)?;
+    let names: Vec<String> = names.iter().map(|name| quoted_operand(name)).collect::<Option<_>>()?;
     let patch_command =
         |name: &str| format!("kubectl patch {BACKUP_RESOURCE} {name} -n {namespace} --type json -p {patch}");
     match names.as_slice() {
@@ -42,11 +42,11 @@ mod tests {
     use super::*;
 
     /// Returns a Backup that is being deleted.
-    fn deleting(name: &str, index: usize) -> Going {
+    fn deleting(name: &str, index: usize) -> PendingDeletion {
         let finalizer = "percona.com/delete-backup".to_owned();
         let name = name.to_owned();
         let storage = "minio".to_owned();
-        Going { name, storage, destination: "s3://b/x".to_owned(), finalizer, index }
+        PendingDeletion { name, storage, destination: "s3://b/x".to_owned(), finalizer, index }
     }
 
     #[test]

@@ -11,10 +11,10 @@ use super::clock::ClockReport;
 use super::finding::FindingLine;
 use super::{Report, StyledText, next_step};
 use crate::diagnose::{
-    Cause, Cite, Confidence, Contradiction, Diagnosis, Evidence, Going, Good, Mismatch, Observed, PlaceSeen, Remedy,
-    Side, Since, Site, Suspect,
+    Cause, Citation, Confidence, Contradiction, Diagnosis, Evidence, FailureContext, FailurePeriod, LastGoodBackup,
+    Mismatch, Observed, PendingDeletion, ProbeSummary, Remedy, Side, Suspect,
 };
-use crate::model::live::Reason;
+use crate::model::live::ErrorReason;
 use crate::suggestion::Hint;
 
 const ADVICE_BUFFER: &str = "move backups to volumes, because no other S3 storage is known; point-in-time recovery stays off until \
@@ -56,7 +56,7 @@ pub struct DiagnosisReport {
     pub contradiction: Option<ContradictionLine>,
     /// The results of leeward's probes, which may differ from what the pods see.
     #[serde(default)]
-    pub places: Vec<PlaceSeen>,
+    pub places: Vec<ProbeSummary>,
     /// With `--as-target`, whether backups can move to the probed storage.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<TargetLine>,
@@ -111,7 +111,7 @@ pub struct SuspectLine {
     /// The operations of S3 that the evidence names.
     pub operations: Vec<String>,
     /// The log lines that show the cause best.
-    pub evidence: Vec<Cite>,
+    pub evidence: Vec<Citation>,
     /// The number of log lines that show it.
     pub lines: u64,
 }
@@ -139,11 +139,11 @@ pub struct SiteReport {
     /// The endpoint that they share, if it is known: host and port.
     pub endpoint: Option<String>,
     /// When backups to the endpoint began to fail.
-    pub since: Option<Since>,
+    pub since: Option<FailurePeriod>,
     /// The last successful backup to the endpoint.
-    pub last_good: Option<Good>,
+    pub last_good: Option<LastGoodBackup>,
     /// The Backups on the endpoint that are being deleted with their data.
-    pub being_deleted: Vec<Going>,
+    pub being_deleted: Vec<PendingDeletion>,
     /// The commands that keep that data.
     pub keep_commands: Vec<String>,
     /// Other obstacles to a backup, and remarks.
@@ -160,7 +160,7 @@ pub struct UnseenLine {
     /// Its description.
     pub what: String,
     /// Why it could not be read.
-    pub reason: Reason,
+    pub reason: ErrorReason,
     /// The error message.
     pub fact: String,
     /// The suggested fix.
@@ -186,8 +186,7 @@ pub struct SourceLine {
 }
 
 impl DiagnosisReport {
-    // RENAME: new
-    pub fn of(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
+    pub fn new(diagnosis: &Diagnosis, evidence: &Evidence, next: Option<Hint>) -> Self {
         let leading = &diagnosis.leading;
         let cause = leading.cause;
         let only_logs_fail = diagnosis.contradiction.is_some_and(|found| found.kind == Mismatch::OnlyTheLogs);
@@ -200,9 +199,9 @@ impl DiagnosisReport {
             remedy if is_write_untested => (remedy, ADVICE_WRITE_UNTESTED),
             remedy => (remedy, cause.advice()),
         };
-        let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::of).collect();
-        let mut line = SuspectLine::of(leading);
-        let site = diagnosis.site.as_ref();
+        let lines = |suspects: &[Suspect]| suspects.iter().map(SuspectLine::new).collect();
+        let mut line = SuspectLine::new(leading);
+        let site = diagnosis.context.as_ref();
         let storage = evidence.storage.as_ref().or(site.and_then(|site| site.storages.first()));
         if let (Some(site), Some(storage), Side::Storage) = (site, storage, cause.side()) {
             let subject = format!("storage `{storage}` of {} ", site.cluster);
@@ -215,18 +214,18 @@ impl DiagnosisReport {
             calls_for,
             advice: advice.to_owned(),
             others: lines(&diagnosis.others),
-            over: lines(&diagnosis.over),
-            contradiction: diagnosis.contradiction.map(|found| ContradictionLine { says: found.says(), found }),
-            places: diagnosis.places.clone(),
+            over: lines(&diagnosis.resolved),
+            contradiction: diagnosis.contradiction.map(|found| ContradictionLine { says: found.explanation(), found }),
+            places: diagnosis.probes.clone(),
             target: None,
             notes: diagnosis.notes.clone(),
-            site: site.zip(evidence.observed.as_ref()).map(|(site, observed)| SiteReport::of(site, observed)),
+            site: site.zip(evidence.observed.as_ref()).map(|(site, observed)| SiteReport::new(site, observed)),
             elsewhere: diagnosis
                 .elsewhere
                 .iter()
                 .map(|entry| ElsewhereLine {
                     storages: entry.storages.clone(),
-                    suspect: SuspectLine::of(&entry.suspect),
+                    suspect: SuspectLine::new(&entry.suspect),
                 })
                 .collect(),
             clock: Vec::new(),
@@ -240,8 +239,7 @@ impl DiagnosisReport {
     }
 
     /// Adds the clusters and storages in question: the named storage, then those that the cluster has on the same endpoint.
-    // RENAME: set_subject
-    pub fn about(&mut self, clusters: &[String], storage: Option<&String>) {
+    pub fn set_subject(&mut self, clusters: &[String], storage: Option<&String>) {
         let mut storages: Vec<String> = storage.into_iter().cloned().collect();
         let on_same_endpoint = self.site.iter().flat_map(|site| &site.storages);
         storages.extend(on_same_endpoint.filter(|name| Some(*name) != storage).cloned());
@@ -249,8 +247,7 @@ impl DiagnosisReport {
     }
 
     /// Records the result of `--as-target`. No backups are on that storage yet, so a failover is not the remedy.
-    // RENAME: set_target_result
-    pub fn judge(&mut self, region: String) {
+    pub fn set_target_result(&mut self, region: String) {
         if matches!(self.calls_for, Remedy::Failover | Remedy::Buffer) {
             self.calls_for = Remedy::FixWiring;
             "repair this storage, or choose another one".clone_into(&mut self.advice);
@@ -259,8 +256,7 @@ impl DiagnosisReport {
     }
 
     /// Replaces the advice to recover, for a storage that the backups have already left.
-    // RENAME: mark_already_recovered
-    pub fn leave(&mut self, advice: String, next: impl Into<Hint>) {
+    pub fn mark_already_recovered(&mut self, advice: String, next: impl Into<Hint>) {
         if self.calls_for.action().is_some() {
             self.calls_for = Remedy::LookFurther;
             self.advice = advice;
@@ -269,8 +265,7 @@ impl DiagnosisReport {
     }
 
     /// Replaces a failover with `remedy`, for a repository that has no S3 target, and adds notes.
-    // RENAME: adapt_to_targets
-    pub fn adapt(&mut self, remedy: Option<Remedy>, notes: Vec<String>) {
+    pub fn adapt_to_targets(&mut self, remedy: Option<Remedy>, notes: Vec<String>) {
         if let Some(remedy) = remedy.filter(|_| self.calls_for == Remedy::Failover) {
             self.calls_for = remedy;
             ADVICE_BUFFER.clone_into(&mut self.advice);
@@ -280,12 +275,11 @@ impl DiagnosisReport {
 }
 
 impl SuspectLine {
-    // RENAME: new
-    fn of(suspect: &Suspect) -> Self {
-        let mut evidence: Vec<Cite> = Vec::new();
-        for citation in &suspect.cites {
+    fn new(suspect: &Suspect) -> Self {
+        let mut evidence: Vec<Citation> = Vec::new();
+        for citation in &suspect.citations {
             // Two signatures can match the same line.
-            if !evidence.iter().any(|known| (known.at(), &known.text) == (citation.at(), &citation.text)) {
+            if !evidence.iter().any(|known| (known.position(), &known.text) == (citation.position(), &citation.text)) {
                 evidence.push(citation.clone());
             }
         }
@@ -295,15 +289,14 @@ impl SuspectLine {
             claim: suspect.cause.claim().to_owned(),
             endpoint: suspect.endpoint.clone(),
             operations: suspect.operations.clone(),
-            lines: suspect.count.saturating_sub((suspect.cites.len() - evidence.len()) as u64),
+            lines: suspect.count.saturating_sub((suspect.citations.len() - evidence.len()) as u64),
             evidence,
         }
     }
 }
 
 impl SiteReport {
-    // RENAME: new
-    fn of(site: &Site, observed: &Observed) -> Self {
+    fn new(site: &FailureContext, observed: &Observed) -> Self {
         let counts = [
             (observed.backups.len(), "Backup"),
             (observed.jobs.len(), "Job"),
@@ -311,25 +304,25 @@ impl SiteReport {
             (observed.events.len(), "warning"),
         ];
         let objects = counts.map(|(count, noun)| format!("{count} {noun}{}", if count == 1 { "" } else { "s" }));
-        let unseen = |entry: &crate::diagnose::Unseen| UnseenLine {
+        let unseen = |entry: &crate::diagnose::FailedRead| UnseenLine {
             what: entry.what.clone(),
             reason: entry.trouble.reason,
-            fact: entry.trouble.fact.clone(),
+            fact: entry.trouble.message.clone(),
             hint: entry.trouble.hint.clone(),
         };
         Self {
             cluster: site.cluster.clone(),
-            at: observed.at,
+            at: observed.read_at,
             objects: objects.join(", "),
             storages: site.storages.clone(),
             endpoint: site.endpoint.clone(),
             since: site.since.clone(),
             last_good: site.last_good.clone(),
-            being_deleted: site.going.clone(),
-            keep_commands: keep_data::commands(&site.namespace, &site.going),
-            findings: site.findings.iter().map(FindingLine::of).collect(),
-            not: site.cleared.clone(),
-            unseen: site.unseen.iter().map(unseen).collect(),
+            being_deleted: site.pending_deletions.clone(),
+            keep_commands: keep_data::commands(&site.namespace, &site.pending_deletions),
+            findings: site.findings.iter().map(FindingLine::new).collect(),
+            not: site.ruled_out.clone(),
+            unseen: site.failed_reads.iter().map(unseen).collect(),
         }
     }
 }
@@ -342,6 +335,6 @@ impl Report for DiagnosisReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::diagnosis(self, with_details)
+        text::render(self, with_details)
     }
 }

@@ -1,14 +1,13 @@
 //! The text output of `leeward diagnose`: the cause, its evidence, the data at risk and the remedy.
 
 use super::{DiagnosisReport, SiteReport, SuspectLine, TargetLine, UnseenLine};
-use crate::diagnose::{Cause, PlaceSeen};
+use crate::diagnose::{Cause, ProbeSummary};
 use crate::report::StyledText;
-use crate::report::clock::{self, minute};
-use crate::report::phrases::{counted, few, names};
+use crate::report::clock::{self, format_time};
+use crate::report::phrases::{abbreviate_list, pluralize, quote_names};
 use crate::report::writer::{INDENT, TextWriter};
 
-// RENAME: render
-pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> StyledText {
+pub(super) fn render(report: &DiagnosisReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     let leading = &report.leading;
     let site = report.site.as_ref();
@@ -20,10 +19,10 @@ pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> StyledT
     writer.rows("since", site.and_then(describe_failure_start));
     writer.rows("place", describe_location(report));
     writer.rows("evidence", evidence_lines(leading, if with_details { usize::MAX } else { 1 }));
-    writer.rows("target", report.target.as_ref().map(target));
+    writer.rows("target", report.target.as_ref().map(describe_target));
     writer.rows("but", report.contradiction.iter().map(|found| &found.says));
     for line in &report.elsewhere {
-        writer.rows("elsewhere", [format!("storage {}:", names(&line.storages))]);
+        writer.rows("elsewhere", [format!("storage {}:", quote_names(&line.storages))]);
         writer.rows("elsewhere", describe_other_cause(&line.suspect));
     }
     if with_details {
@@ -33,16 +32,16 @@ pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> StyledT
             // A skipped or unclear probe is often the reason why there is no cause.
             writer.rows("from here", report.places.iter().map(describe_probe));
         }
-        writer.urgent(0, site.iter().flat_map(|site| &site.findings).map(|finding| ("", finding.clone())));
-        clock::urgent(&mut writer, &report.clock);
+        writer.important_findings(0, site.iter().flat_map(|site| &site.findings).map(|finding| ("", finding.clone())));
+        clock::write_summary(&mut writer, &report.clock);
     }
     write_read_errors(&mut writer, site.map_or(&[], |site| &site.unseen));
     writer.rows("to do", [format!("{}: {}", report.calls_for.as_str(), report.advice)]);
     let hidden = [(report.others.len(), "other cause", "other causes"), (report.notes.len(), "note", "notes")];
     let hidden = hidden.into_iter().filter(|(count, ..)| *count > 0 && !with_details);
-    let hidden: Vec<String> = hidden.map(|(count, singular, plural)| counted(count, singular, plural)).collect();
-    writer.exact("more", (!hidden.is_empty()).then(|| format!("{}: --details", hidden.join(", "))));
-    writer.next(&report.next);
+    let hidden: Vec<String> = hidden.map(|(count, singular, plural)| pluralize(count, singular, plural)).collect();
+    writer.unwrapped_rows("more", (!hidden.is_empty()).then(|| format!("{}: --details", hidden.join(", "))));
+    writer.next_commands(&report.next);
     writer.finish()
 }
 
@@ -50,7 +49,7 @@ pub(super) fn diagnosis(report: &DiagnosisReport, with_details: bool) -> StyledT
 fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
     let site = report.site.as_ref();
     let deleting = site.iter().flat_map(|site| &site.being_deleted);
-    writer.exact("deleted", deleting.map(|deleting| format!("{}: {}", deleting.name, deleting.destination)));
+    writer.unwrapped_rows("deleted", deleting.map(|deleting| format!("{}: {}", deleting.name, deleting.destination)));
     writer.rows("from here", report.places.iter().map(describe_probe));
     writer.rows("also", report.others.iter().flat_map(describe_other_cause));
     writer.rows("over", report.over.iter().flat_map(describe_other_cause));
@@ -59,11 +58,11 @@ fn write_details(writer: &mut TextWriter, report: &DiagnosisReport) {
     writer.findings(site.iter().flat_map(|site| site.findings.clone()));
     for clock in &report.clock {
         let name = (report.clock.len() > 1).then(|| format!("{}:", clock.cluster));
-        writer.rows("clock", name.into_iter().chain(clock::lines(clock)));
+        writer.rows("clock", name.into_iter().chain(clock::detail_lines(clock)));
     }
     writer.rows("read", site.map(|site| format!("objects of {}: {}", site.cluster, site.objects)));
-    let logs = report.looked_at.iter().map(|log| format!("{}, {}", log.name, counted(log.lines, "line", "lines")));
-    writer.rows("read", Some(few(&logs.collect::<Vec<_>>())).filter(|logs| !logs.is_empty()));
+    let logs = report.looked_at.iter().map(|log| format!("{}, {}", log.name, pluralize(log.lines, "line", "lines")));
+    writer.rows("read", Some(abbreviate_list(&logs.collect::<Vec<_>>())).filter(|logs| !logs.is_empty()));
 }
 
 /// Warns about Backups that are being deleted, with the commands that keep their data.
@@ -72,8 +71,8 @@ fn write_pending_deletions(writer: &mut TextWriter, site: &SiteReport) {
     storages.dedup();
     writer.sentence(&format!(
         "{} being deleted on storage {}. The data is lost when the storage answers again. To keep the data, run this first:",
-        counted(site.being_deleted.len(), "Backup is", "Backups are"),
-        names(&storages)
+        pluralize(site.being_deleted.len(), "Backup is", "Backups are"),
+        quote_names(&storages)
     ));
     site.keep_commands.iter().for_each(|command| writer.line(&format!("  {command}")));
 }
@@ -85,8 +84,7 @@ fn headline(suspect: &SuspectLine) -> String {
     if suspect.cause == Cause::CannotTell { sentence } else { format!("{sentence} ({})", suspect.confidence.as_str()) }
 }
 
-// RENAME: describe_target
-fn target(target: &TargetLine) -> String {
+fn describe_target(target: &TargetLine) -> String {
     if target.works {
         format!("backups can move here; write `region: {}` into the storage", target.region)
     } else {
@@ -99,7 +97,7 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
     let last_success = site.last_good.as_ref().map(|last_success| {
         let origin =
             last_success.schedule.as_deref().filter(|schedule| !schedule.is_empty()).unwrap_or(&last_success.name);
-        format!("last good backup {} ({origin})", minute(last_success.at))
+        format!("last good backup {} ({origin})", format_time(last_success.at))
     });
     let Some(since) = &site.since else {
         return last_success.map(|last_success| format!("nothing fails; {last_success}"));
@@ -112,11 +110,11 @@ fn describe_failure_start(site: &SiteReport) -> Option<String> {
     let counts = counts
         .into_iter()
         .filter(|(count, ..)| *count > 0)
-        .map(|(count, singular, plural)| counted(count, singular, plural));
+        .map(|(count, singular, plural)| pluralize(count, singular, plural));
     let counts = counts.collect::<Vec<_>>().join(", ");
     Some(format!(
         "{}: {counts}; {}",
-        minute(since.at),
+        format_time(since.at),
         last_success.unwrap_or_else(|| "no good backup there".to_owned())
     ))
 }
@@ -130,16 +128,16 @@ fn describe_location(report: &DiagnosisReport) -> Option<String> {
     let Some(site) = site else { return Some(from_logs).filter(|from_logs| !from_logs.is_empty()) };
     let endpoint = configured.map(|endpoint| format!(": {endpoint}")).unwrap_or_default();
     let from_logs = if from_logs.is_empty() { from_logs } else { format!(" ({from_logs})") };
-    Some(format!("storage {}{endpoint}{from_logs}", names(&site.storages)))
+    Some(format!("storage {}{endpoint}{from_logs}", quote_names(&site.storages)))
 }
 
 /// Returns up to `limit` log lines, each preceded by its position in the log.
 fn evidence_lines(suspect: &SuspectLine, limit: usize) -> Vec<String> {
     let cited = suspect.evidence.iter().take(limit);
     let mut lines: Vec<String> =
-        cited.flat_map(|cite| [cite.at(), format!("  {}", cite.text.replace('\t', " "))]).collect();
+        cited.flat_map(|cite| [cite.position(), format!("  {}", cite.text.replace('\t', " "))]).collect();
     let more = suspect.lines.saturating_sub(suspect.evidence.len().min(limit) as u64);
-    lines.extend((more > 0).then(|| format!("and {} more", counted(more, "line", "lines"))));
+    lines.extend((more > 0).then(|| format!("and {} more", pluralize(more, "line", "lines"))));
     lines
 }
 
@@ -149,7 +147,7 @@ fn describe_other_cause(suspect: &SuspectLine) -> Vec<String> {
     std::iter::once(headline(suspect)).chain(first).collect()
 }
 
-fn describe_probe(probe: &PlaceSeen) -> String {
+fn describe_probe(probe: &ProbeSummary) -> String {
     let name = probe.storage.as_ref().map(|name| format!("`{name}`: ")).unwrap_or_default();
     let verdict = match probe.cause {
         Cause::Healthy => "nothing wrong",

@@ -2,21 +2,21 @@
 
 use serde_json::Value;
 
-use crate::model::location::shown_url;
-use crate::plan::Change;
+use crate::model::location::mask_user_info;
+use crate::plan::BackupChange;
 
 /// Returns the lines of one change.
-pub(super) fn lines(change: &Change) -> Vec<String> {
+pub(super) fn lines(change: &BackupChange) -> Vec<String> {
     match change {
-        Change::AddStorage { name, value, .. } => {
+        BackupChange::AddStorage { name, value, .. } => {
             vec![format!("storage   + {name}"), format!("          {}", describe_location(value))]
         }
-        Change::RemoveStorage { name } => vec![format!("storage   - {name}")],
-        Change::SetStorageField { storage, field, was, now } => {
+        BackupChange::RemoveStorage { name } => vec![format!("storage   - {name}")],
+        BackupChange::SetStorageField { storage, field, was, now } => {
             let field = field.join(".");
             vec![format!("storage   {storage}: {field} {} → {}", format_value(was.as_ref()), format_value(Some(now)))]
         }
-        Change::MoveSchedule { was, now } => {
+        BackupChange::MoveSchedule { was, now } => {
             let renamed = if was.name == now.name { String::new() } else { format!(", renamed {}", now.name) };
             let moved = format!("schedule  {}: {} → {}{renamed}", was.name, was.storage, now.storage);
             let before = retention(&was.value);
@@ -24,7 +24,7 @@ pub(super) fn lines(change: &Change) -> Vec<String> {
             let retention_change = (before != after).then(|| format!("          retention {before} → {after}"));
             std::iter::once(moved).chain(retention_change).collect()
         }
-        Change::SetPitr { field, was, now } => {
+        BackupChange::SetPitr { field, was, now } => {
             vec![format!("pitr      {field} {} → {}", format_value(was.as_ref()), format_value(Some(now)))]
         }
     }
@@ -38,7 +38,7 @@ fn describe_location(value: &Value) -> String {
         let class = format!("{claim}/storageClassName");
         return format!("a volume of {} for each backup, StorageClass {}", text(&size), text(&class));
     }
-    format!("s3 {}, bucket {}", shown_url(text("/s3/endpointUrl")), text("/s3/bucket"))
+    format!("s3 {}, bucket {}", mask_user_info(text("/s3/endpointUrl")), text("/s3/bucket"))
 }
 
 fn format_value(value: Option<&Value>) -> String {

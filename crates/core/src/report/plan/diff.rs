@@ -3,8 +3,7 @@
 use crate::kustomize::encoding::likely_text;
 
 /// Returns the unified diff of two texts with three lines of context.
-// RENAME: unified_diff
-pub fn unified(before: &str, after: &str, name: &str) -> String {
+pub fn unified_diff(before: &str, after: &str, name: &str) -> String {
     let diff = similar::TextDiff::from_lines(before, after);
     diff.unified_diff().context_radius(3).header(&format!("{name} (base)"), &format!("{name} (plan)")).to_string()
 }

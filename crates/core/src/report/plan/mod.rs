@@ -4,16 +4,16 @@ mod change;
 mod diff;
 mod text;
 
-pub use diff::{changed_lines, unified};
+pub use diff::{changed_lines, unified_diff};
 
 use serde::Serialize;
 
 use super::clock::ClockReport;
-use super::revision::BaseLine;
+use super::revision::RevisionLine;
 use super::{Report, StyledText, next_step};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::plan::Change;
+use crate::plan::BackupChange;
 use crate::suggestion::Hint;
 
 /// A planned recovery, and for `propose` its commit and pull request.
@@ -27,7 +27,7 @@ pub struct PlanReport {
     /// The name of the storage or target that backups move to.
     pub target: String,
     pub reason: String,
-    pub base: BaseLine,
+    pub base: RevisionLine,
     /// The Kustomize implementation that built the result.
     pub builder: String,
     pub clusters: Vec<ClusterReport>,
@@ -37,7 +37,7 @@ pub struct PlanReport {
     pub findings: Vec<Finding>,
     /// The files that change; empty if the plan is refused or the base has them already.
     pub files: Vec<FileLine>,
-    pub proof: Proof,
+    pub proof: BuildProof,
     pub proposal: Option<ProposalLine>,
     #[serde(flatten, serialize_with = "next_step::serialize")]
     pub next: Option<Hint>,
@@ -68,7 +68,7 @@ pub struct ProposalLine {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remote: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub pull_request: Option<PullLine>,
+    pub pull_request: Option<PullRequestResult>,
     /// The URL for opening the pull request by hand, if leeward could not open it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compare_url: Option<String>,
@@ -76,8 +76,7 @@ pub struct ProposalLine {
 
 /// A pull request after a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-// RENAME: PullRequestResult
-pub struct PullLine {
+pub struct PullRequestResult {
     pub number: u64,
     pub url: String,
     /// The operation of this run: `created`, `updated`, `reopened`, `closed` or `none`.
@@ -92,8 +91,7 @@ pub struct PullLine {
 /// The result of building the changed files and comparing the build with the plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
-// RENAME: BuildProof
-pub enum Proof {
+pub enum BuildProof {
     /// The build meets every postcondition.
     Holds {
         /// The number of postconditions.
@@ -119,7 +117,7 @@ pub struct ClusterReport {
     pub stage_number: (u8, u8),
     /// The storages that the failure covers.
     pub from: Vec<String>,
-    pub changes: Vec<Change>,
+    pub changes: Vec<BackupChange>,
     /// Schedules that stay as they are.
     pub unchanged_schedules: Vec<String>,
     pub is_refused: bool,
@@ -148,6 +146,6 @@ impl Report for PlanReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::plan(self, with_details)
+        text::render(self, with_details)
     }
 }

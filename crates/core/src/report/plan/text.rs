@@ -5,14 +5,14 @@ use std::slice;
 
 use serde_json::Value;
 
-use super::{ClusterReport, PlanReport, Proof, ProposalLine, change};
+use super::{BuildProof, ClusterReport, PlanReport, ProposalLine, change};
 use crate::model::finding::Level;
 use crate::model::incident::{Action, Stage};
 use crate::model::shell::comment;
-use crate::plan::Change;
+use crate::plan::BackupChange;
 use crate::report::finding::FindingLine;
-use crate::report::phrases::counted;
-use crate::report::revision::short;
+use crate::report::phrases::pluralize;
+use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
 use crate::report::{Style, StyledText, clock};
 
@@ -27,8 +27,7 @@ const UNCHECKED: [(&str, &str); 7] = [
     ("version-assumed", "the operator's version"),
 ];
 
-// RENAME: render
-pub(super) fn plan(report: &PlanReport, with_details: bool) -> StyledText {
+pub(super) fn render(report: &PlanReport, with_details: bool) -> StyledText {
     if !report.direct.is_empty() {
         return StyledText::plain(render_direct_script(report));
     }
@@ -46,30 +45,34 @@ pub(super) fn plan(report: &PlanReport, with_details: bool) -> StyledText {
         write_summary(&mut writer, report);
     }
 
-    writer.next(&report.next);
+    writer.next_commands(&report.next);
     writer.finish()
 }
 
 fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
-    writer.alike(report.clusters.iter().map(|cluster| (cluster.cluster.clone(), summarize_changes(report, cluster))));
+    writer.grouped_messages(
+        report.clusters.iter().map(|cluster| (cluster.cluster.clone(), summarize_changes(report, cluster))),
+    );
 
     let mut findings = Vec::new();
     for cluster in &report.clusters {
         findings.extend(cluster.findings.iter().map(|finding| (cluster.cluster.as_str(), finding)));
     }
     findings.extend(report.findings.iter().map(|finding| ("", finding)));
-    writer
-        .urgent(report.clusters.len(), findings.iter().map(|(cluster, finding)| (*cluster, FindingLine::of(finding))));
-    clock::urgent(writer, &report.clock);
+    writer.important_findings(
+        report.clusters.len(),
+        findings.iter().map(|(cluster, finding)| (*cluster, FindingLine::new(finding))),
+    );
+    clock::write_summary(writer, &report.clock);
 
     let mut capacities = BTreeSet::new();
     let mut notes = BTreeSet::new();
     for (_, finding) in findings {
         if finding.id == "buffer-capacity" {
-            capacities.insert(format!("{} for each cluster", finding.fact));
+            capacities.insert(format!("{} for each cluster", finding.message));
         }
         if finding.level == Level::Note {
-            notes.insert((finding.id, &finding.fact));
+            notes.insert((finding.id, &finding.message));
         }
     }
     writer.rows("space", capacities);
@@ -80,8 +83,9 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
         writer.rows("unchecked", [unchecked.join(", ")]);
     }
 
-    let files = if report.files.is_empty() { String::new() } else { counted(report.files.len(), "file, ", "files, ") };
-    let notes = counted(notes.len(), "note", "notes");
+    let files =
+        if report.files.is_empty() { String::new() } else { pluralize(report.files.len(), "file, ", "files, ") };
+    let notes = pluralize(notes.len(), "note", "notes");
     writer.line(&format!("{} {files}{notes}: --details", describe_proof(report)));
 }
 
@@ -89,7 +93,8 @@ fn write_summary(writer: &mut TextWriter, report: &PlanReport) {
 fn render_direct_script(report: &PlanReport) -> String {
     let cluster_findings = report.clusters.iter().flat_map(|cluster| &cluster.findings);
     let warnings = cluster_findings.chain(&report.findings).filter(|finding| finding.level == Level::Warn);
-    let warnings: BTreeSet<String> = warnings.map(|finding| comment(&format!("warning: {}", finding.fact))).collect();
+    let warnings: BTreeSet<String> =
+        warnings.map(|finding| comment(&format!("warning: {}", finding.message))).collect();
     let first = comment(&format!("{}, without Git. Read this script, then run it with sh.", headline(report)));
     let lines = [first].into_iter().chain(warnings).chain(report.direct.iter().cloned());
     lines.flat_map(|line| [line.replace('\n', " "), "\n".to_owned()]).collect()
@@ -101,9 +106,9 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
         writer.line("");
         writer.line(&format!("{}{}", cluster.cluster, if cluster.is_refused { ": refused" } else { "" }));
         let unchanged = cluster.unchanged_schedules.iter().map(|name| format!("schedule  {name} unchanged"));
-        writer.exact("changes", cluster.changes.iter().flat_map(change::lines).chain(unchanged));
-        writer.exact("active by", &cluster.activation);
-        writer.findings(cluster.findings.iter().map(FindingLine::of));
+        writer.unwrapped_rows("changes", cluster.changes.iter().flat_map(change::lines).chain(unchanged));
+        writer.unwrapped_rows("active by", &cluster.activation);
+        writer.findings(cluster.findings.iter().map(FindingLine::new));
         for line in cluster.diff.lines() {
             let style = match line.chars().next() {
                 Some('+') => Style::Added,
@@ -114,14 +119,17 @@ fn write_details(writer: &mut TextWriter, report: &PlanReport) {
         }
     }
     writer.line("");
-    let base = format!("{} {}", report.base.name, short(&report.base.commit));
-    writer.exact("incident", [format!("{}, base {}, built by {}", report.incident, base.trim_end(), report.builder)]);
-    writer.exact("reason", Some(&report.reason).filter(|reason| !reason.is_empty()));
-    writer.rows("clock", report.clock.iter().flat_map(clock::lines));
-    writer.findings(report.findings.iter().map(FindingLine::of));
-    writer.exact("proven", [describe_proof(report)]);
+    let base = format!("{} {}", report.base.name, abbreviate_commit(&report.base.commit));
+    writer.unwrapped_rows(
+        "incident",
+        [format!("{}, base {}, built by {}", report.incident, base.trim_end(), report.builder)],
+    );
+    writer.unwrapped_rows("reason", Some(&report.reason).filter(|reason| !reason.is_empty()));
+    writer.rows("clock", report.clock.iter().flat_map(clock::detail_lines));
+    writer.findings(report.findings.iter().map(FindingLine::new));
+    writer.unwrapped_rows("proven", [describe_proof(report)]);
     let width = report.files.iter().map(|file| file.path.chars().count()).max().unwrap_or_default();
-    writer.exact("files", report.files.iter().map(|file| format!("{:<width$}  {}", file.path, file.what)));
+    writer.unwrapped_rows("files", report.files.iter().map(|file| format!("{:<width$}  {}", file.path, file.what)));
 }
 
 /// Returns a sentence with the plan's action and its step in the recovery.
@@ -160,13 +168,13 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
     let mut others: Vec<String> = Vec::new();
     for change in &cluster.changes {
         match change {
-            Change::MoveSchedule { was, now } => {
+            BackupChange::MoveSchedule { was, now } => {
                 schedules.push(&was.name);
                 let before = change::retention(&was.value);
                 let after = change::retention(&now.value);
                 others.extend((before != after).then(|| format!("{} keeps {after} backups, not {before}", was.name)));
             }
-            Change::SetPitr { field, now: Value::Bool(is_on), .. } if field == "enabled" => {
+            BackupChange::SetPitr { field, now: Value::Bool(is_on), .. } if field == "enabled" => {
                 let state = match (is_on, cluster.stage_number) {
                     (true, _) => "point-in-time recovery on",
                     (false, (1, 2)) => "no point-in-time recovery until step 2",
@@ -174,17 +182,21 @@ fn summarize_changes(report: &PlanReport, cluster: &ClusterReport) -> String {
                 };
                 others.push(state.to_owned());
             }
-            Change::SetStorageField { storage, field, now: Value::String(now), .. } if field[0] != "annotations" => {
+            BackupChange::SetStorageField { storage, field, now: Value::String(now), .. }
+                if field[0] != "annotations" =>
+            {
                 others.push(format!("{storage}: {} → {now}", field.join(".")));
             }
-            Change::SetPitr { field, .. } if field == "storageName" && report.action == Action::Move => {
+            BackupChange::SetPitr { field, .. } if field == "storageName" && report.action == Action::Move => {
                 schedules.push("binlogs");
             }
-            Change::AddStorage { name, .. } if (report.stage, report.action) == (Stage::Protect, Action::Move) => {
+            BackupChange::AddStorage { name, .. }
+                if (report.stage, report.action) == (Stage::Protect, Action::Move) =>
+            {
                 others.push(format!("new storage {name}"));
             }
-            Change::RemoveStorage { name } => others.push(format!("{name} goes: nothing needs it any more")),
-            Change::SetStorageField { .. } | Change::SetPitr { .. } | Change::AddStorage { .. } => {}
+            BackupChange::RemoveStorage { name } => others.push(format!("{name} goes: nothing needs it any more")),
+            BackupChange::SetStorageField { .. } | BackupChange::SetPitr { .. } | BackupChange::AddStorage { .. } => {}
         }
     }
     let to = if report.stage == Stage::Failback {
@@ -201,7 +213,7 @@ fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String 
     let changes = clusters.iter().flat_map(|cluster| &cluster.changes);
     let storages: BTreeSet<&str> = changes
         .filter_map(|change| match change {
-            Change::MoveSchedule { now, .. } => Some(now.storage.as_str()),
+            BackupChange::MoveSchedule { now, .. } => Some(now.storage.as_str()),
             _ => None,
         })
         .collect();
@@ -210,15 +222,15 @@ fn original_storages(report: &PlanReport, clusters: &[ClusterReport]) -> String 
 
 fn describe_proof(report: &PlanReport) -> &'static str {
     match report.proof {
-        Proof::NotTried => "Nothing was built.",
-        Proof::Holds { .. } if report.files.is_empty() => "Git has all of this already.",
-        Proof::Holds { unbuilt: 0, .. } => "The result builds and changes nothing else.",
-        Proof::Holds { .. } => "The result builds. In the folders that build, nothing else changes.",
+        BuildProof::NotTried => "Nothing was built.",
+        BuildProof::Holds { .. } if report.files.is_empty() => "Git has all of this already.",
+        BuildProof::Holds { unbuilt: 0, .. } => "The result builds and changes nothing else.",
+        BuildProof::Holds { .. } => "The result builds. In the folders that build, nothing else changes.",
     }
 }
 
 fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
-    writer.line(&format!("{} {} on {}", proposal.outcome, short(&proposal.commit), proposal.branch));
+    writer.line(&format!("{} {} on {}", proposal.outcome, abbreviate_commit(&proposal.commit), proposal.branch));
     if let (Some(true), Some(remote)) = (proposal.pushed, &proposal.remote) {
         writer.line(&format!("pushed    {remote} {}", proposal.branch));
     }
@@ -229,7 +241,8 @@ fn write_proposal(writer: &mut TextWriter, proposal: &ProposalLine) {
             ("none", state) => state,
             (operation, _) => operation,
         };
-        let merge_note = pull.merged_as.as_deref().map(|commit| format!(" as {}", short(commit))).unwrap_or_default();
+        let merge_note =
+            pull.merged_as.as_deref().map(|commit| format!(" as {}", abbreviate_commit(commit))).unwrap_or_default();
         writer.line(&format!("{outcome:<9} {}{merge_note}", pull.url));
     }
     proposal.compare_url.iter().for_each(|url| writer.line(&format!("compare   {url}")));

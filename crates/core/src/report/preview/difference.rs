@@ -3,14 +3,14 @@
 use serde_json::Value;
 use similar::{ChangeTag, TextDiff};
 
-use crate::preview::Change;
+use crate::preview::FieldChange;
 use crate::report::Style;
 
 /// The number of unchanged lines around each hunk.
 const CONTEXT_LINES: usize = 2;
 
 /// Returns the lines of a change. The first one has the field's path and ends with `note`.
-pub(super) fn lines(change: &Change, note: &str) -> Vec<(Style, String)> {
+pub(super) fn lines(change: &FieldChange, note: &str) -> Vec<(Style, String)> {
     let path = &change.path;
     let manager = change.by.as_ref().map(|manager| format!(" ({manager})")).unwrap_or_default();
     let before = change.before.as_ref().map(to_yaml);

@@ -11,23 +11,23 @@ mod summary;
 mod tests;
 mod text;
 
-pub use summary::Summary;
+pub use summary::PreviewSummary;
 
 use serde::Serialize;
 
-use super::phrases::counted;
-use super::revision::BaseLine;
+use super::phrases::pluralize;
+use super::revision::RevisionLine;
 use super::{Report, StyledText, json, next_step};
 use crate::model::finding::Finding;
-use crate::preview::{Action, ObjectPreview, RootPreview};
+use crate::preview::{ObjectAction, ObjectPreview, RootPreview};
 use crate::redact::{self, Redactor};
 use crate::suggestion::Hint;
 
 /// The predicted effect of merging `head` into `base`.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct PreviewReport {
-    pub base: BaseLine,
-    pub head: BaseLine,
+    pub base: RevisionLine,
+    pub head: RevisionLine,
     /// Where the live objects come from: `context prod-a (https://…)`, `files: live.yaml`.
     pub live: String,
     /// How many requests the API server answered; `None` if none was sent.
@@ -47,7 +47,7 @@ pub struct PreviewReport {
 
 #[derive(Serialize)]
 struct ReportWithSummary<'a> {
-    summary: Summary,
+    summary: PreviewSummary,
     #[serde(flatten)]
     report: &'a PreviewReport,
 }
@@ -58,14 +58,14 @@ impl Report for PreviewReport {
     fn heading(&self) -> String {
         let refused = self.roots.iter().filter(|root| root.is_build_refused()).count();
         if refused > 0 {
-            return format!("Flux would refuse to build {} after the merge", counted(refused, "folder", "folders"));
+            return format!("Flux would refuse to build {} after the merge", pluralize(refused, "folder", "folders"));
         }
 
         self.summary().headline()
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::preview(self, with_details).redacted(redact::text)
+        text::render(self, with_details).redacted(redact::url_credentials)
     }
 
     /// Includes the comment markers, because pipelines post this output as a comment.
@@ -76,13 +76,13 @@ impl Report for PreviewReport {
     fn json(&self) -> String {
         let body = ReportWithSummary { summary: self.summary(), report: self };
         let body = serde_json::to_value(body).expect("the report has only string keys");
-        json::answer(Self::KIND, &Redactor::default().value(&body))
+        json::to_document(Self::KIND, &Redactor::default().redact_json(&body))
     }
 }
 
 impl PreviewReport {
-    pub fn summary(&self) -> Summary {
-        let mut summary = Summary::of(&self.roots);
+    pub fn summary(&self) -> PreviewSummary {
+        let mut summary = PreviewSummary::from_roots(&self.roots);
         summary.differs |= summary::has_warning(&self.findings);
         summary.failed |= self.is_partial;
         summary
@@ -91,7 +91,7 @@ impl PreviewReport {
 
 /// Returns whether there is nothing to report about an object.
 fn is_quiet(object: &ObjectPreview) -> bool {
-    object.action == Action::Unchanged
+    object.action == ObjectAction::Unchanged
         && object.trouble.is_none()
         && [&object.intended, &object.drift, &object.effective].iter().all(|changes| changes.is_empty())
         && object.unsure.is_empty()
@@ -104,11 +104,10 @@ fn is_quiet_root(root: &RootPreview) -> bool {
 }
 
 /// Returns the objects with something to report, the urgent ones first.
-// RENAME: notable_objects
-fn loud(root: &RootPreview) -> Vec<&ObjectPreview> {
+fn notable_objects(root: &RootPreview) -> Vec<&ObjectPreview> {
     let mut objects: Vec<_> = root.objects.iter().filter(|object| !is_quiet(object)).collect();
     objects.sort_by_key(|object| {
-        let is_urgent = object.action == Action::Delete || summary::has_warning(&object.findings);
+        let is_urgent = object.action == ObjectAction::Delete || summary::has_warning(&object.findings);
         (!is_urgent, object.action, &object.id)
     });
     objects

@@ -7,10 +7,10 @@ use proptest::prelude::*;
 use serde_json::Value;
 
 use super::*;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::preview::{ApplyMethod, Basis, Change, Unsure};
+use crate::preview::{ApplyMethod, Basis, FieldChange, UnsureField};
 
 /// Generates text with Markdown, HTML and terminal escape sequences.
 fn hostile() -> impl Strategy<Value = String> {
@@ -52,18 +52,18 @@ fn value() -> impl Strategy<Value = Value> {
     })
 }
 
-fn change() -> impl Strategy<Value = Change> {
+fn change() -> impl Strategy<Value = FieldChange> {
     (hostile(), option::of(value()), option::of(value()), option::of(hostile()))
-        .prop_map(|(path, before, after, by)| Change { pointer: format!("/{path}"), path, before, after, by })
+        .prop_map(|(path, before, after, by)| FieldChange { pointer: format!("/{path}"), path, before, after, by })
 }
 
 fn object() -> impl Strategy<Value = ObjectPreview> {
     let action = proptest::sample::select(vec![
-        Action::Create,
-        Action::Change,
-        Action::Delete,
-        Action::Unchanged,
-        Action::CannotTell,
+        ObjectAction::Create,
+        ObjectAction::Change,
+        ObjectAction::Delete,
+        ObjectAction::Unchanged,
+        ObjectAction::CannotTell,
     ]);
     let finding = (hostile(), option::of(hostile()))
         .prop_map(|(message, hint)| Finding { hint: hint.map(Into::into), ..Finding::warn("some-guard", message) });
@@ -80,16 +80,16 @@ fn object() -> impl Strategy<Value = ObjectPreview> {
                 name,
             },
             action,
-            trouble: trouble.map(|(message, hint)| Trouble {
-                reason: Reason::Forbidden,
-                fact: message,
+            trouble: trouble.map(|(message, hint)| RequestError {
+                reason: ErrorReason::Forbidden,
+                message,
                 hint: hint.map(Into::into),
             }),
             basis: Basis::Predicted,
             intended,
             drift,
             effective,
-            unsure: unsure.into_iter().map(|(path, why)| Unsure { pointer: path.clone(), path, why }).collect(),
+            unsure: unsure.into_iter().map(|(path, why)| UnsureField { pointer: path.clone(), path, why }).collect(),
             findings,
         },
     )
@@ -109,8 +109,8 @@ fn report() -> impl Strategy<Value = PreviewReport> {
             }
         });
     (vec(root, 0..4), hostile(), hostile(), option::of(hostile())).prop_map(|(roots, name, live, next)| PreviewReport {
-        base: BaseLine { name: name.clone(), commit: "0".repeat(40) },
-        head: BaseLine { name: name.clone(), commit: "1".repeat(40) },
+        base: RevisionLine { name: name.clone(), commit: "0".repeat(40) },
+        head: RevisionLine { name: name.clone(), commit: "1".repeat(40) },
         findings: vec![Finding::warn("whole-run", live.clone()).hint(name)],
         live,
         requests: None,
@@ -147,7 +147,7 @@ proptest! {
             }
             prop_assert_eq!(fence, None, "{}", part);
         }
-        for object in report.roots.iter().flat_map(loud) {
+        for object in report.roots.iter().flat_map(notable_objects) {
             prop_assert!(parts.concat().contains(&object.id.name), "{}", object.id);
         }
     }

@@ -4,14 +4,13 @@ use serde::Serialize;
 
 use super::PreviewReport;
 use crate::model::finding::{Finding, Level};
-use crate::model::live::Reason;
-use crate::preview::{Action, ApplyMethod, Basis, ObjectPreview, RootPreview};
-use crate::report::phrases::counted;
+use crate::model::live::ErrorReason;
+use crate::preview::{ApplyMethod, Basis, ObjectAction, ObjectPreview, RootPreview};
+use crate::report::phrases::pluralize;
 
 /// The number of objects for each outcome of a merge.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
-// RENAME: PreviewSummary
-pub struct Summary {
+pub struct PreviewSummary {
     /// Objects that are created.
     pub create: usize,
     /// Objects that change.
@@ -28,24 +27,23 @@ pub struct Summary {
     pub failed: bool,
 }
 
-impl Summary {
-    // RENAME: from_roots
-    pub fn of(roots: &[RootPreview]) -> Self {
+impl PreviewSummary {
+    pub fn from_roots(roots: &[RootPreview]) -> Self {
         let mut summary = Self::default();
         for object in roots.iter().flat_map(|root| &root.objects) {
             *match object.action {
-                Action::Create => &mut summary.create,
-                Action::Change => &mut summary.change,
-                Action::Delete => &mut summary.delete,
-                Action::Unchanged => &mut summary.unchanged,
-                Action::CannotTell => &mut summary.cannot_tell,
+                ObjectAction::Create => &mut summary.create,
+                ObjectAction::Change => &mut summary.change,
+                ObjectAction::Delete => &mut summary.delete,
+                ObjectAction::Unchanged => &mut summary.unchanged,
+                ObjectAction::CannotTell => &mut summary.cannot_tell,
             } += 1;
             // A refused apply changes nothing, but it is not "no difference".
             summary.differs |= has_warning(&object.findings);
             summary.differs |= match object.action {
-                Action::Unchanged => !object.effective.is_empty(),
+                ObjectAction::Unchanged => !object.effective.is_empty(),
                 // Secrets are read only on request. One that Git does not change is not a difference.
-                Action::CannotTell => !(is_skipped_secret(object) && object.intended.is_empty()),
+                ObjectAction::CannotTell => !(is_skipped_secret(object) && object.intended.is_empty()),
                 _ => true,
             };
         }
@@ -80,7 +78,7 @@ impl Summary {
         let effects =
             [(change, "changes"), (create, "creates"), (delete, "deletes")].into_iter().filter(|(count, _)| *count > 0);
         let effects: Vec<String> =
-            effects.map(|(count, verb)| format!("{verb} {}", counted(count, "object", "objects"))).collect();
+            effects.map(|(count, verb)| format!("{verb} {}", pluralize(count, "object", "objects"))).collect();
         // With a warning or a failed read, the headline must not claim that nothing changes.
         let effects = if effects.is_empty() {
             "No change is known".to_owned()
@@ -97,13 +95,12 @@ pub(super) fn has_warning(findings: &[Finding]) -> bool {
 
 /// Returns whether the object is a Secret that leeward was not asked to read.
 fn is_skipped_secret(object: &ObjectPreview) -> bool {
-    let is_skipped = object.trouble.as_ref().is_some_and(|error| error.reason == Reason::NotAsked);
+    let is_skipped = object.trouble.as_ref().is_some_and(|error| error.reason == ErrorReason::NotAsked);
     object.id.is_secret() && is_skipped
 }
 
 /// Describes the controllers and the basis of the prediction: `controller flux (…), predicted without a dry run`.
-// RENAME: describe_controllers
-pub(super) fn controllers(report: &PreviewReport) -> String {
+pub(super) fn describe_controllers(report: &PreviewReport) -> String {
     let count =
         |basis| report.roots.iter().flat_map(|root| &root.objects).filter(|object| object.basis == basis).count();
     let basis_note = match (count(Basis::Predicted), count(Basis::ServerVerified)) {
@@ -114,9 +111,9 @@ pub(super) fn controllers(report: &PreviewReport) -> String {
     };
     match report.roots.as_slice() {
         [] => "no deployed folder changes".to_owned(),
-        [root] => format!("controller {} ({}){basis_note}", method(root.method), root.why),
+        [root] => format!("controller {} ({}){basis_note}", method_name(root.method), root.why),
         roots => {
-            let mut methods: Vec<&str> = roots.iter().map(|root| method(root.method)).collect();
+            let mut methods: Vec<&str> = roots.iter().map(|root| method_name(root.method)).collect();
             methods.sort_unstable();
             methods.dedup();
             format!("{} roots, applied by {}{basis_note}", roots.len(), methods.join(", "))
@@ -124,8 +121,7 @@ pub(super) fn controllers(report: &PreviewReport) -> String {
     }
 }
 
-// RENAME: method_name
-pub(super) fn method(method: ApplyMethod) -> &'static str {
+pub(super) fn method_name(method: ApplyMethod) -> &'static str {
     match method {
         ApplyMethod::ArgoCd => "argocd",
         ApplyMethod::ArgoCdSsa => "argocd-ssa",

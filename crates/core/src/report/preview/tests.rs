@@ -3,10 +3,10 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::model::live::{Reason, Trouble};
+use crate::model::live::{ErrorReason, RequestError};
 use crate::model::object::ObjectId;
 use crate::model::path::RepoPath;
-use crate::preview::{ApplyMethod, Basis, Change, Unsure};
+use crate::preview::{ApplyMethod, Basis, FieldChange, UnsureField};
 use crate::report::Style;
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
@@ -17,12 +17,12 @@ fn id(api: &str, kind: &str, name: &str) -> ObjectId {
 }
 
 /// Returns an object preview without diffs.
-fn object(id: ObjectId, action: Action) -> ObjectPreview {
+fn object(id: ObjectId, action: ObjectAction) -> ObjectPreview {
     ObjectPreview {
         id,
         action,
         trouble: None,
-        basis: if action == Action::CannotTell { Basis::Nothing } else { Basis::Predicted },
+        basis: if action == ObjectAction::CannotTell { Basis::Nothing } else { Basis::Predicted },
         intended: Vec::new(),
         drift: Vec::new(),
         effective: Vec::new(),
@@ -32,10 +32,10 @@ fn object(id: ObjectId, action: Action) -> ObjectPreview {
 }
 
 /// Returns a change, in which null stands for an absent field.
-fn change(path: &str, before: Value, after: Value) -> Change {
+fn change(path: &str, before: Value, after: Value) -> FieldChange {
     let pointer = if path.is_empty() { String::new() } else { format!("/{}", path.replace('.', "/")) };
     let side = |value: Value| Some(value).filter(|value| !value.is_null());
-    Change { pointer, path: path.to_owned(), before: side(before), after: side(after), by: None }
+    FieldChange { pointer, path: path.to_owned(), before: side(before), after: side(after), by: None }
 }
 
 /// Returns a root under Flux.
@@ -52,7 +52,7 @@ fn root(path: &str, objects: Vec<ObjectPreview>) -> RootPreview {
 }
 
 fn report(roots: Vec<RootPreview>) -> PreviewReport {
-    let line = |name: &str, commit: &str| BaseLine { name: name.to_owned(), commit: commit.repeat(5) };
+    let line = |name: &str, commit: &str| RevisionLine { name: name.to_owned(), commit: commit.repeat(5) };
     PreviewReport {
         base: line("main", "9d02f11a"),
         head: line("leeward/minio-a-1122/protect", "4be1c70b"),
@@ -79,7 +79,7 @@ fn storage(bucket: &str) -> Value {
 
 /// Returns the preview of a failover of a cluster that was scaled by hand.
 fn failover() -> PreviewReport {
-    let mut cluster = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster1"), Action::Change);
+    let mut cluster = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster1"), ObjectAction::Change);
     let schedule =
         |name: &str, storage: &str, cron: &str| json!({"name": name, "schedule": cron, "storageName": storage});
     cluster.intended = vec![
@@ -108,10 +108,11 @@ fn failover() -> PreviewReport {
         Finding::warn("reverts-drift", "merging this also reverts a manual change: `spec.pxc.size` 5 → 3")
             .hint("commit the size first if five nodes are meant to stay"),
     ];
-    let mut secret = object(id("v1", "Secret", "minio-b-credentials"), Action::CannotTell);
-    secret.trouble =
-        Some(Trouble::new(Reason::NotAsked, "Secrets are read only where asked for").hint("--secrets metadata"));
-    let unchanged = |kind: &str, name: &str| object(id("v1", kind, name), Action::Unchanged);
+    let mut secret = object(id("v1", "Secret", "minio-b-credentials"), ObjectAction::CannotTell);
+    secret.trouble = Some(
+        RequestError::new(ErrorReason::NotAsked, "Secrets are read only where asked for").hint("--secrets metadata"),
+    );
+    let unchanged = |kind: &str, name: &str| object(id("v1", kind, name), ObjectAction::Unchanged);
     report(vec![root(
         "clusters/prod-a/pxc",
         vec![unchanged("ConfigMap", "haproxy"), cluster, unchanged("Namespace", "pxc"), secret],
@@ -120,25 +121,28 @@ fn failover() -> PreviewReport {
 
 /// Returns a preview with every action, a failed read, and Markdown and terminal escapes in its values.
 fn mixed() -> PreviewReport {
-    let mut created = object(id("v1", "ConfigMap", "tuning"), Action::Create);
+    let mut created = object(id("v1", "ConfigMap", "tuning"), ObjectAction::Create);
     created.intended = vec![change(
         "",
         Value::Null,
         json!({"apiVersion": "v1", "data": {"my.cnf": "[mysqld]\nmax_connections=250\n", "on": "true"}}),
     )];
     created.effective = created.intended.clone();
-    let mut deleted = object(id("v1", "Secret", "minio-a-credentials"), Action::Delete);
+    let mut deleted = object(id("v1", "Secret", "minio-a-credentials"), ObjectAction::Delete);
     deleted.intended = vec![change("", json!({"data": {"AWS_SECRET_ACCESS_KEY": "***"}}), Value::Null)];
     deleted.effective = deleted.intended.clone();
     deleted.findings =
         vec![Finding::warn("prunes-secret", "3 backups name Secret `minio-a-credentials`, which is pruned")];
-    let mut forbidden = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"), Action::CannotTell);
+    let mut forbidden = object(id("pxc.percona.com/v1", "PerconaXtraDBCluster", "cluster2"), ObjectAction::CannotTell);
     forbidden.intended = vec![change("spec.pause", Value::Null, json!(true))];
     forbidden.trouble = Some(
-        Trouble::new(Reason::Forbidden, "role of `ci` may not `get` `perconaxtradbclusters` in namespace `pxc`")
-            .hint("kubectl apply -f overlays/rbac/preview.yaml"),
+        RequestError::new(
+            ErrorReason::Forbidden,
+            "role of `ci` may not `get` `perconaxtradbclusters` in namespace `pxc`",
+        )
+        .hint("kubectl apply -f overlays/rbac/preview.yaml"),
     );
-    let mut hostile = object(id("apps/v1", "Deployment", "a`b|c</details>@all"), Action::Change);
+    let mut hostile = object(id("apps/v1", "Deployment", "a`b|c</details>@all"), ObjectAction::Change);
     hostile.basis = Basis::ServerVerified;
     hostile.intended = vec![
         change("spec.note", json!("```\n</details>\n@everyone"), json!("a\u{1b}[2J\n````\nb")),
@@ -152,7 +156,7 @@ fn mixed() -> PreviewReport {
     ];
     hostile.effective = hostile.intended[..1].to_vec();
     hostile.drift = vec![change("spec.url", json!("https://u:pw@minio:9000"), json!("https://minio:9000"))];
-    hostile.unsure = vec![Unsure {
+    hostile.unsure = vec![UnsureField {
         pointer: "/spec/x".to_owned(),
         path: "spec.x".to_owned(),
         why: "the kind has no schema, so a default cannot be told <script> from drift".to_owned(),
@@ -214,13 +218,13 @@ fn styles_mark_diff_lines_and_labels_but_not_similar_values() {
 #[test]
 fn redacts_url_credentials_in_errors() {
     let error = || {
-        Trouble::new(Reason::CannotTell, "Post \"https://bob:hunter2@hook.example\": refused")
+        RequestError::new(ErrorReason::CannotTell, "Post \"https://bob:hunter2@hook.example\": refused")
             .hint("curl https://bob:hunter2@hook.example")
     };
-    let mut object = object(id("v1", "ConfigMap", "haproxy"), Action::CannotTell);
+    let mut object = object(id("v1", "ConfigMap", "haproxy"), ObjectAction::CannotTell);
     object.trouble = Some(error());
     let mut report = report(vec![RootPreview { trouble: Some(error()), ..root("pxc", vec![object]) }]);
-    report.findings = vec![Finding::warn("unread", error().fact)];
+    report.findings = vec![Finding::warn("unread", error().message)];
     let output =
         [report.json(), report.text(false), report.text(true), report.comments("preview", usize::MAX).concat()]
             .concat();
@@ -251,18 +255,18 @@ fn a_long_preview_takes_several_comments_and_a_long_line_is_cut() {
 #[test]
 fn says_no_difference_only_where_everything_was_read() {
     let preview_with = |action| report(vec![root("apps", vec![object(id("v1", "ConfigMap", "a"), action)])]);
-    let same = preview_with(Action::Unchanged);
+    let same = preview_with(ObjectAction::Unchanged);
     assert_eq!(same.summary().exit_code(), 0);
     assert!(same.text(true).starts_with("Merging changes nothing, 1 unchanged; controller flux ("));
-    let mut unread = preview_with(Action::CannotTell);
-    unread.roots[0].objects[0].trouble = Some(Trouble::new(Reason::TimedOut, "no answer in 10 s"));
+    let mut unread = preview_with(ObjectAction::CannotTell);
+    unread.roots[0].objects[0].trouble = Some(RequestError::new(ErrorReason::TimedOut, "no answer in 10 s"));
     assert_eq!(unread.summary().exit_code(), 4);
     for text in [unread.text(true), unread.comments("preview", usize::MAX).join("")] {
         assert!(!text.contains("changes nothing") && text.contains("1 not known"), "{text}");
     }
     // The prediction succeeded, but the requested dry run failed.
-    let mut unverified = preview_with(Action::Unchanged);
-    unverified.roots[0].objects[0].trouble = Some(Trouble::new(Reason::Unreachable, "the connection broke"));
+    let mut unverified = preview_with(ObjectAction::Unchanged);
+    unverified.roots[0].objects[0].trouble = Some(RequestError::new(ErrorReason::Unreachable, "the connection broke"));
     assert_eq!(unverified.summary().exit_code(), 4);
     for text in [unverified.text(true), unverified.comments("preview", usize::MAX).join("")] {
         assert!(!text.contains("changes nothing") && text.contains("the connection broke"), "{text}");
@@ -272,10 +276,10 @@ fn says_no_difference_only_where_everything_was_read() {
 
 #[test]
 fn summarizes_unchanged_roots() {
-    let unchanged = || object(id("v1", "ConfigMap", "a"), Action::Unchanged);
+    let unchanged = || object(id("v1", "ConfigMap", "a"), ObjectAction::Unchanged);
     let mut roots: Vec<_> =
         (0..199).map(|n| root(&format!("clusters/c{n:03}/pxc"), vec![unchanged(), unchanged()])).collect();
-    let mut changed = object(id("v1", "ConfigMap", "b"), Action::Change);
+    let mut changed = object(id("v1", "ConfigMap", "b"), ObjectAction::Change);
     changed.intended = vec![change("data.a", json!("1"), json!("2"))];
     changed.effective = changed.intended.clone();
     roots.insert(7, root("clusters/other/pxc", vec![unchanged(), changed]));

@@ -1,55 +1,54 @@
 //! The text output of `leeward preview`.
 
-use super::summary::{controllers, method};
-use super::{PreviewReport, difference, is_quiet, is_quiet_root, loud};
-use crate::preview::{Action, Basis, Change, ObjectPreview, RootPreview};
+use super::summary::{describe_controllers, method_name};
+use super::{PreviewReport, difference, is_quiet, is_quiet_root, notable_objects};
+use crate::preview::{Basis, FieldChange, ObjectAction, ObjectPreview, RootPreview};
 use crate::report::finding::FindingLine;
-use crate::report::phrases::{counted, few};
+use crate::report::phrases::{abbreviate_list, pluralize};
 use crate::report::writer::{INDENT, TextWriter};
 use crate::report::{Report as _, Style, StyledText, revision};
 
-// RENAME: render
-pub(super) fn preview(report: &PreviewReport, with_details: bool) -> StyledText {
+pub(super) fn render(report: &PreviewReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
-    let controllers = if with_details { format!("; {}", controllers(report)) } else { String::new() };
+    let controllers = if with_details { format!("; {}", describe_controllers(report)) } else { String::new() };
     writer.sentence(&format!("{}{controllers}", report.heading()));
     if with_details {
         write_details(&mut writer, report);
     } else {
         write_summary(&mut writer, report);
     }
-    writer.next(&report.next);
+    writer.next_commands(&report.next);
     writer.finish()
 }
 
 /// Writes the objects that change, the warnings and the failed reads.
 fn write_summary(writer: &mut TextWriter, report: &PreviewReport) {
-    let objects: Vec<&ObjectPreview> = report.roots.iter().flat_map(loud).collect();
-    writer.alike(objects.iter().map(|object| (object.id.to_string(), summarize_effect(object))));
+    let objects: Vec<&ObjectPreview> = report.roots.iter().flat_map(notable_objects).collect();
+    writer.grouped_messages(objects.iter().map(|object| (object.id.to_string(), summarize_effect(object))));
     let root_problems = report.roots.iter().map(|root| (root.path.to_string(), &root.findings, root.trouble.as_ref()));
     let object_problems =
         objects.iter().map(|object| (object.id.to_string(), &object.findings, object.trouble.as_ref()));
     let problems: Vec<_> =
         object_problems.chain(root_problems).chain([(String::new(), &report.findings, None)]).collect();
     let lines = problems.iter().flat_map(|(subject, findings, error)| {
-        let unread = error.iter().map(|error| FindingLine::unread(&error.fact, error.hint.as_ref()));
-        findings.iter().map(FindingLine::of).chain(unread).map(move |line| (subject.as_str(), line))
+        let unread = error.iter().map(|error| FindingLine::read_error(&error.message, error.hint.as_ref()));
+        findings.iter().map(FindingLine::new).chain(unread).map(move |line| (subject.as_str(), line))
     });
-    writer.urgent(objects.len(), lines);
+    writer.important_findings(objects.len(), lines);
     writer.rows("live", [format!("{}; all differences: --details", report.live)]);
 }
 
 /// Summarizes the effect on an object. For a changed object, it lists the first few fields.
 fn summarize_effect(object: &ObjectPreview) -> String {
-    let field = |change: &Change| {
+    let field = |change: &FieldChange| {
         let (_, first_line) = difference::lines(change, "").swap_remove(0);
         first_line.replace("  ", " ")
     };
     match object.action {
-        Action::Create => "is created".to_owned(),
-        Action::Delete => "is deleted".to_owned(),
-        Action::Change => few(&object.effective.iter().map(field).collect::<Vec<_>>()),
-        Action::Unchanged | Action::CannotTell => String::new(),
+        ObjectAction::Create => "is created".to_owned(),
+        ObjectAction::Delete => "is deleted".to_owned(),
+        ObjectAction::Change => abbreviate_list(&object.effective.iter().map(field).collect::<Vec<_>>()),
+        ObjectAction::Unchanged | ObjectAction::CannotTell => String::new(),
     }
 }
 
@@ -63,8 +62,8 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
         write_unchanged(writer, &quiet.collect::<Vec<_>>(), "root");
     }
     writer.line("");
-    writer.findings(report.findings.iter().map(FindingLine::of));
-    let requests = report.requests.map(|count| format!(", {}", counted(count, "request", "requests")));
+    writer.findings(report.findings.iter().map(FindingLine::new));
+    let requests = report.requests.map(|count| format!(", {}", pluralize(count, "request", "requests")));
     if let [root] = report.roots.as_slice() {
         let owner = root.owner.as_ref().map(|owner| format!(", {owner}")).unwrap_or_default();
         writer.rows("root", [format!("{}{owner}", root.path)]);
@@ -72,8 +71,8 @@ fn write_details(writer: &mut TextWriter, report: &PreviewReport) {
     writer.rows("live", [format!("{}{}", report.live, requests.unwrap_or_default())]);
     let base = &report.base;
     let head = &report.head;
-    let from = revision::short(&base.commit);
-    let to = revision::short(&head.commit);
+    let from = revision::abbreviate_commit(&base.commit);
+    let to = revision::abbreviate_commit(&head.commit);
     writer.rows("git", [format!("{} {from} → {} {to}", base.name, head.name)]);
     writer.rows("built by", Some(&report.builder).filter(|builder| !builder.is_empty()));
 }
@@ -82,10 +81,10 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
     if with_heading {
         let owner = root.owner.as_ref().map(|owner| format!(", {owner}")).unwrap_or_default();
         writer.line("");
-        writer.sentence(&format!("root {}: {} ({}){owner}", root.path, method(root.method), root.why));
+        writer.sentence(&format!("root {}: {} ({}){owner}", root.path, method_name(root.method), root.why));
     }
-    writer.findings(root.findings.iter().map(FindingLine::of));
-    for object in loud(root) {
+    writer.findings(root.findings.iter().map(FindingLine::new));
+    for object in notable_objects(root) {
         write_object(writer, object);
     }
     let quiet = root.objects.iter().filter(|object| is_quiet(object)).map(|object| object.id.to_string());
@@ -94,11 +93,11 @@ fn write_root(writer: &mut TextWriter, root: &RootPreview, with_heading: bool) {
 
 fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
     let outcome = match object.action {
-        Action::Create => "is created",
-        Action::Change => "changes",
-        Action::Delete => "is deleted",
-        Action::Unchanged => "stays as it is",
-        Action::CannotTell => "is not known",
+        ObjectAction::Create => "is created",
+        ObjectAction::Change => "changes",
+        ObjectAction::Delete => "is deleted",
+        ObjectAction::Unchanged => "stays as it is",
+        ObjectAction::CannotTell => "is not known",
     };
     let basis = if object.basis == Basis::ServerVerified { " (verified by the server)" } else { "" };
     writer.line("");
@@ -113,13 +112,13 @@ fn write_object(writer: &mut TextWriter, object: &ObjectPreview) {
 
     writer.rows("unsure", object.unsure.iter().map(|unsure| format!("{}: {}", unsure.path, unsure.why)));
     if let Some(error) = &object.trouble {
-        writer.rows("trouble", [&error.fact]);
+        writer.rows("trouble", [&error.message]);
         writer.hint(INDENT, error.hint.as_ref());
     }
-    writer.findings(object.findings.iter().map(FindingLine::of));
+    writer.findings(object.findings.iter().map(FindingLine::new));
 }
 
-fn write_change(writer: &mut TextWriter, label: &'static str, change: &Change, note: &str) {
+fn write_change(writer: &mut TextWriter, label: &'static str, change: &FieldChange, note: &str) {
     for (style, line) in difference::lines(change, note) {
         writer.styled_row(label, style, &line);
     }
@@ -128,22 +127,22 @@ fn write_change(writer: &mut TextWriter, label: &'static str, change: &Change, n
 /// Writes how many of the intended changes take effect, then each other change in full.
 fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
     if object.effective.is_empty() {
-        let phrase = if object.action == Action::CannotTell { "not known" } else { "nothing changes" };
+        let phrase = if object.action == ObjectAction::CannotTell { "not known" } else { "nothing changes" };
         writer.styled_row("effective", Style::Plain, phrase);
         return;
     }
 
-    let is_intended = |change: &&Change| {
+    let is_intended = |change: &&FieldChange| {
         object.intended.iter().any(|intended| intended.pointer == change.pointer && intended.after == change.after)
     };
-    let (as_intended, others): (Vec<&Change>, Vec<&Change>) = object.effective.iter().partition(is_intended);
+    let (as_intended, others): (Vec<&FieldChange>, Vec<&FieldChange>) = object.effective.iter().partition(is_intended);
     if !object.intended.is_empty() {
-        let total = counted(object.intended.len(), "intended change", "intended changes");
-        writer.exact("effective", [format!("{} of {total}", as_intended.len())]);
+        let total = pluralize(object.intended.len(), "intended change", "intended changes");
+        writer.unwrapped_rows("effective", [format!("{} of {total}", as_intended.len())]);
     }
 
     for change in others {
-        let overlaps = |intended: &Change| {
+        let overlaps = |intended: &FieldChange| {
             intended.pointer.starts_with(&change.pointer) || change.pointer.starts_with(&intended.pointer)
         };
         let note = if object.intended.iter().any(overlaps) { "" } else { "  ← not part of this proposal" };
@@ -154,6 +153,10 @@ fn write_effective_changes(writer: &mut TextWriter, object: &ObjectPreview) {
 fn write_unchanged(writer: &mut TextWriter, names: &[String], noun: &str) {
     if !names.is_empty() {
         writer.line("");
-        writer.sentence(&format!("{} unchanged: {}", counted(names.len(), noun, &format!("{noun}s")), few(names)));
+        writer.sentence(&format!(
+            "{} unchanged: {}",
+            pluralize(names.len(), noun, &format!("{noun}s")),
+            abbreviate_list(names)
+        ));
     }
 }

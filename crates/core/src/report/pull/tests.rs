@@ -7,7 +7,7 @@ use crate::lifecycle::IncidentState;
 use crate::lifecycle::tests::{describe_state, reachable_states};
 use crate::model::finding::Finding;
 use crate::model::incident::{Action, Stage};
-use crate::report::{BaseLine, ClusterReport, FileLine, Proof};
+use crate::report::{BuildProof, ClusterReport, FileLine, RevisionLine};
 use crate::suggestion::{Subcommand, SuggestedCommand};
 
 /// Returns a cluster report with Markdown syntax in its finding.
@@ -34,12 +34,12 @@ fn report(clusters: usize, diff: &str, reason: &str) -> PlanReport {
         storage: "minio-a".to_owned(),
         target: "minio-b".to_owned(),
         reason: reason.to_owned(),
-        base: BaseLine { name: "main".to_owned(), commit: "0123456789".to_owned() },
+        base: RevisionLine { name: "main".to_owned(), commit: "0123456789".to_owned() },
         builder: "the built-in builder".to_owned(),
         clusters: (0..clusters).map(|number| cluster(number, diff)).collect(),
         findings: vec![Finding::note("pitr-gap", "a gap")],
         files: (0..clusters).map(|n| FileLine { path: format!("c/{n}"), what: "new".to_owned() }).collect(),
-        proof: Proof::Holds { conditions: 6, unbuilt: 0 },
+        proof: BuildProof::Holds { conditions: 6, unbuilt: 0 },
         proposal: None,
         next: None,
         direct: Vec::new(),

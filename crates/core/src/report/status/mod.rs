@@ -37,8 +37,7 @@ pub struct StatusReport {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 #[schemars(rename = "Standing")]
-// RENAME: IncidentGitState
-pub enum Standing {
+pub enum IncidentGitState {
     /// On a branch of leeward, not in the base.
     Proposed,
     /// Proposed a week ago or more, and not merged.
@@ -72,8 +71,7 @@ pub struct IncidentLine {
     pub action: Option<Action>,
     /// Its state in Git.
     #[serde(rename = "standing")]
-    // RENAME: git_state
-    pub standing: Standing,
+    pub git_state: IncidentGitState,
     /// That state in a sentence.
     pub fact: String,
     /// The stage in the base, else the proposed one.
@@ -176,7 +174,7 @@ pub struct LiveBackup {
 }
 
 // The text after the stage in the column `STAGE`.
-impl_as_str! { Standing:
+impl_as_str! { IncidentGitState:
     Proposed "proposed", Abandoned "abandoned", InBase "", Edited "edited by hand", WithoutEffect "without effect",
     EffectUnknown "effect unknown", Superseded "superseded", TakenOut "taken out", ClusterGone "cluster gone",
     Unreadable "unreadable"
@@ -185,13 +183,13 @@ impl_as_str! { Standing:
 impl IncidentLine {
     /// Returns the stage and its state: `protect, edited by hand`.
     fn describe_stage(&self) -> String {
-        let is_only_proposed = matches!(self.standing, Standing::Proposed | Standing::Abandoned);
+        let is_only_proposed = matches!(self.git_state, IncidentGitState::Proposed | IncidentGitState::Abandoned);
         let next_proposal = self.proposed.as_ref().filter(|_| !is_only_proposed).map(|proposed| {
             format!("{} {}", proposed.stage.as_str(), if proposed.is_abandoned { "abandoned" } else { "proposed" })
         });
         let parts = [
             self.stage.map_or("", Stage::as_str),
-            self.standing.as_str(),
+            self.git_state.as_str(),
             next_proposal.as_deref().unwrap_or_default(),
         ];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
@@ -225,7 +223,7 @@ impl Report for StatusReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::status(self, with_details)
+        text::render(self, with_details)
     }
 }
 

@@ -47,12 +47,12 @@ fn describes_the_stage_and_the_route_of_failovers_and_rotations() {
     let mut line = report().incidents.remove(0);
     let cells = |line: &IncidentLine| (line.describe_stage(), line.describe_route());
     assert_eq!(cells(&line), ("protect, resume proposed".to_owned(), "minio-a → minio-b".to_owned()));
-    line.standing = Standing::Proposed;
+    line.git_state = IncidentGitState::Proposed;
     line.action = Some(Action::Rotate);
     line.to = String::new();
     assert_eq!(cells(&line), ("protect, proposed".to_owned(), "minio-a: new keys".to_owned()));
     line.to = "keys-2".to_owned();
-    line.standing = Standing::WithoutEffect;
+    line.git_state = IncidentGitState::WithoutEffect;
     assert_eq!(
         cells(&line),
         ("protect, without effect, resume proposed".to_owned(), "minio-a: keys of keys-2".to_owned())

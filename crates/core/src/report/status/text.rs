@@ -1,11 +1,11 @@
 //! The text output of `leeward status`: a table of incidents, their problems and the next commands.
 
-use super::{IncidentLine, LiveLine, Standing, StatusReport};
+use super::{IncidentGitState, IncidentLine, LiveLine, StatusReport};
 use crate::report::StyledText;
-use crate::report::clock::{self, lasting};
+use crate::report::clock::{self, format_duration};
 use crate::report::finding::FindingLine;
-use crate::report::phrases::{few, grouped};
-use crate::report::revision::short;
+use crate::report::phrases::{abbreviate_list, group_by_key};
+use crate::report::revision::abbreviate_commit;
 use crate::report::writer::TextWriter;
 
 const HEADERS: [&str; 6] = ["INCIDENT", "CLUSTER", "FROM → TO", "STAGE", "AGE", "PULL REQUEST"];
@@ -15,12 +15,11 @@ const MAX_COMMANDS: usize = 3;
 
 const AHEAD_OF_GIT: &str = "the cluster has the change and Git does not: merge it before the controller goes on";
 
-// RENAME: render
-pub(super) fn status(report: &StatusReport, with_details: bool) -> StyledText {
+pub(super) fn render(report: &StatusReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     if report.incidents.is_empty() {
         let base = &report.base;
-        let commit = short(&report.commit);
+        let commit = abbreviate_commit(&report.commit);
         writer.line(&match report.left_out {
             0 => format!("No open incident in {base} {commit} or on a branch of leeward."),
             more => format!("No such open incident in {base} {commit} or on a branch of leeward. Others: {more}"),
@@ -39,24 +38,27 @@ pub(super) fn status(report: &StatusReport, with_details: bool) -> StyledText {
 
 fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
     let name = |line: &IncidentLine| line.cluster.clone().unwrap_or_else(|| line.incident.clone());
-    let has_problem = |line: &&IncidentLine| !matches!(line.standing, Standing::Proposed | Standing::InBase);
-    writer.alike(report.incidents.iter().filter(has_problem).map(|line| (name(line), line.fact.clone())));
+    let has_problem =
+        |line: &&IncidentLine| !matches!(line.git_state, IncidentGitState::Proposed | IncidentGitState::InBase);
+    writer.grouped_messages(report.incidents.iter().filter(has_problem).map(|line| (name(line), line.fact.clone())));
     let ahead = report.incidents.iter().filter(|line| line.live.as_ref().is_some_and(|live| live.is_ahead));
-    writer.alike(ahead.map(|line| (name(line), AHEAD_OF_GIT.to_owned())));
-    clock::urgent(writer, report.incidents.iter().filter_map(|line| line.clock.as_ref()));
+    writer.grouped_messages(ahead.map(|line| (name(line), AHEAD_OF_GIT.to_owned())));
+    clock::write_summary(writer, report.incidents.iter().filter_map(|line| line.clock.as_ref()));
     let read_errors = report.incidents.iter().flat_map(|line| {
         let errors = line.live.iter().flat_map(|live| &live.trouble);
-        errors.map(|message| (line.cluster.as_deref().unwrap_or_default(), FindingLine::unread(message, None)))
+        errors.map(|message| (line.cluster.as_deref().unwrap_or_default(), FindingLine::read_error(message, None)))
     });
-    writer
-        .urgent(report.incidents.len(), report.findings.iter().map(|finding| ("", finding.clone())).chain(read_errors));
+    writer.important_findings(
+        report.incidents.len(),
+        report.findings.iter().map(|finding| ("", finding.clone())).chain(read_errors),
+    );
     let old = report.incidents.iter().filter_map(|line| describe_old_backups(line.live.as_ref()?));
-    writer.exact("old", old.take(MAX_COMMANDS));
+    writer.unwrapped_rows("old", old.take(MAX_COMMANDS));
     // Clusters of one incident often have the same command.
     let mut next: Vec<_> = report.incidents.iter().filter_map(|line| line.next.as_ref()).collect();
     next.dedup();
     let more = next.len().saturating_sub(MAX_COMMANDS);
-    writer.next(next.into_iter().take(MAX_COMMANDS));
+    writer.next_commands(next.into_iter().take(MAX_COMMANDS));
     if more > 0 {
         writer.line(&format!("  … and {more} more: --details"));
     }
@@ -66,7 +68,8 @@ fn write_summary(writer: &mut TextWriter, report: &StatusReport) {
 fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
     let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
     let cells = |line: &IncidentLine| {
-        let age = line.age_seconds.map(|seconds| if seconds < 60 { "0 min".to_owned() } else { lasting(seconds) });
+        let age =
+            line.age_seconds.map(|seconds| if seconds < 60 { "0 min".to_owned() } else { format_duration(seconds) });
         let pull = line.latest_pull_request().map(|pull| format!("#{} {}", pull.number, pull.state));
         (
             [line.incident.clone(), line.describe_route(), line.describe_stage(), or_dash(age), or_dash(pull)],
@@ -78,7 +81,7 @@ fn write_table(writer: &mut TextWriter, lines: &[IncidentLine]) {
             if let [only] = clusters.as_slice() { only.clone() } else { format!("{} clusters", clusters.len()) };
         [incident, clusters].into_iter().chain(rest).collect()
     };
-    writer.table(&HEADERS, grouped(lines.iter().map(cells)).into_iter().map(row));
+    writer.table(&HEADERS, group_by_key(lines.iter().map(cells)).into_iter().map(row));
 }
 
 fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
@@ -88,25 +91,24 @@ fn write_details(writer: &mut TextWriter, line: &IncidentLine) {
     writer.rows("state", [&line.fact]);
     writer.rows("cause", Some(&line.cause).filter(|cause| !cause.is_empty()));
     let compare = line.proposed.as_ref().and_then(|proposed| proposed.compare_url.as_ref());
-    writer.exact("page", line.latest_pull_request().map(|pull| &pull.url).or(compare));
-    writer.rows("live", line.live.iter().flat_map(live));
-    writer.exact("old", line.live.as_ref().and_then(describe_old_backups));
-    writer.rows("clock", line.clock.iter().flat_map(clock::lines));
-    writer.exact("next", line.next.as_ref().map(ToString::to_string));
+    writer.unwrapped_rows("page", line.latest_pull_request().map(|pull| &pull.url).or(compare));
+    writer.rows("live", line.live.iter().flat_map(describe_live_state));
+    writer.unwrapped_rows("old", line.live.as_ref().and_then(describe_old_backups));
+    writer.rows("clock", line.clock.iter().flat_map(clock::detail_lines));
+    writer.unwrapped_rows("next", line.next.as_ref().map(ToString::to_string));
 }
 
 /// Lists the backups on the storages that an incident left, with the command that shows their details.
 fn describe_old_backups(live: &LiveLine) -> Option<String> {
     let command = live.old_backups_shown_by.as_ref()?;
-    Some(format!("backups left behind: {}: {command}", few(&live.old_backups)))
+    Some(format!("backups left behind: {}: {command}", abbreviate_list(&live.old_backups)))
 }
 
-// RENAME: describe_live_state
-fn live(live: &LiveLine) -> Vec<String> {
+fn describe_live_state(live: &LiveLine) -> Vec<String> {
     let observed = if live.is_observed { "" } else { ", not reconciled yet" };
     let state = live.state.as_ref().map(|state| format!("cluster {state}{observed}"));
     let backup = |backup: &super::LiveBackup| {
-        let created = backup.created.map(clock::minute).unwrap_or_default();
+        let created = backup.created.map(clock::format_time).unwrap_or_default();
         format!("Backup {} on `{}`: {} {created}", backup.name, backup.storage, backup.state)
     };
     let errors = live.trouble.iter().map(|error| format!("not read: {error}"));

@@ -9,8 +9,8 @@ use serde::{Deserialize, Serialize};
 use super::{Report, StyledText, json, next_step};
 use crate::failure::{Failure, refused};
 use crate::model::incident::{Action, Stage};
-use crate::model::name::object_name;
-use crate::redact::{self, masked_lines};
+use crate::model::name::parse_object_name;
+use crate::redact::{self, redact_lines};
 use crate::suggestion::{Hint, Subcommand, SuggestedCommand, placeholder};
 use crate::verify::{Check, Outcome, Verdict};
 
@@ -79,13 +79,12 @@ pub struct BackupLine {
 impl VerdictReport {
     /// Adds the checks and redacts them, because their messages quote controllers, the operator and forges.
     #[must_use]
-    // RENAME: with_checks
-    pub fn with(mut self, verdict: &Verdict) -> Self {
+    pub fn with_checks(mut self, verdict: &Verdict) -> Self {
         self.verdict = verdict.outcome();
         self.checks.clone_from(&verdict.checks);
         for check in &mut self.checks {
-            check.fact = masked_lines(&check.fact);
-            check.hint = check.hint.take().map(|hint| hint.redacted(redact::text));
+            check.message = redact_lines(&check.message);
+            check.hint = check.hint.take().map(|hint| hint.redacted(redact::url_credentials));
         }
         self
     }
@@ -99,7 +98,7 @@ impl Report for VerdictReport {
     }
 
     fn styled_text(&self, with_details: bool) -> StyledText {
-        text::verdict(self, with_details)
+        text::render(self, with_details)
     }
 }
 
@@ -116,8 +115,7 @@ struct SavedVerdict {
 ///
 /// # Errors
 /// Refuses another kind or version of report. Also refuses an invalid backup name or time, because both are written to Git.
-// RENAME: parse_verdict
-pub fn verdict_read(text: &str) -> Result<VerdictReport, Failure> {
+pub fn parse_verdict(text: &str) -> Result<VerdictReport, Failure> {
     let hint = &Hint::from(SuggestedCommand::leeward(Subcommand::Verify).flag("--verdict-out", placeholder("FILE")));
     let saved: SavedVerdict =
         serde_json::from_str(text).map_err(|error| refused(format!("it is no verdict: {error}")).hint(hint))?;
@@ -130,7 +128,7 @@ pub fn verdict_read(text: &str) -> Result<VerdictReport, Failure> {
         return Err(refused(format!("`at` `{}` is not an RFC 3339 time", at.escape_debug())).hint(hint));
     }
     if let Some(backup) = backup {
-        object_name("`backup/name`", &backup.name).map_err(|refusal| refusal.hint(hint))?;
+        parse_object_name("`backup/name`", &backup.name).map_err(|refusal| refusal.hint(hint))?;
     }
     Ok(saved.report)
 }

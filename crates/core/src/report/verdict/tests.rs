@@ -8,7 +8,7 @@ pub(super) fn report() -> VerdictReport {
     let check = |name, outcome, message: &str, hint: Option<&str>| Check {
         name,
         outcome,
-        fact: message.to_owned(),
+        message: message.to_owned(),
         hint: hint.map(Into::into),
     };
     VerdictReport {
@@ -94,8 +94,8 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
     let report = report();
     let json = report.json();
     assert!(json.starts_with("{\n  \"version\": 1,\n  \"kind\": \"Verdict\",\n"), "{json}");
-    assert_eq!(verdict_read(&json), Ok(report));
-    let parse_error = |text: &str| verdict_read(text).unwrap_err().fact;
+    assert_eq!(parse_verdict(&json), Ok(report));
+    let parse_error = |text: &str| parse_verdict(text).unwrap_err().message;
     assert_eq!(
         parse_error(&json.replace("\"version\": 1", "\"version\": 2")),
         "it is `Verdict` of version `2`, not `Verdict` of version `1`"
@@ -109,5 +109,5 @@ fn parses_a_saved_verdict_and_refuses_invalid_ones() {
     assert_eq!(name, "`backup/name` `Not A Name\\n` is not a name Kubernetes accepts");
     assert_eq!(parse_error(&json.replace("2026-11-22T10:38:00Z", "soon")), "`at` `soon` is not an RFC 3339 time");
     let older = json.replace("  \"change\": \"0a1b2c3d4e5f6071\",\n", "");
-    assert_eq!(verdict_read(&older).map(|read| read.change), Ok(None));
+    assert_eq!(parse_verdict(&older).map(|read| read.change), Ok(None));
 }

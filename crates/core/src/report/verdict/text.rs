@@ -5,35 +5,34 @@ use jiff::Timestamp;
 use super::VerdictReport;
 use crate::report::Style;
 use crate::report::StyledText;
-use crate::report::clock::lasting;
-use crate::report::phrases::counted;
+use crate::report::clock::format_duration;
+use crate::report::phrases::pluralize;
 use crate::report::writer::{TextWriter, WIDTH, wrapped};
 use crate::verify::{Check, CheckName, Outcome};
 
 /// The width of the two columns before the message of a check.
 const INDENT: usize = 24;
 
-// RENAME: render
-pub(super) fn verdict(report: &VerdictReport, with_details: bool) -> StyledText {
+pub(super) fn render(report: &VerdictReport, with_details: bool) -> StyledText {
     let mut writer = TextWriter::default();
     writer.line(&headline(report));
     let is_shown = |check: &&Check| with_details || check.outcome != Outcome::Passed || check.name == CheckName::Backup;
     for check in report.checks.iter().filter(is_shown) {
         let style = if check.outcome == Outcome::Failed { Style::Error } else { Style::Plain };
-        for (number, part) in wrapped(&check.fact, WIDTH - INDENT).iter().enumerate() {
+        for (number, part) in wrapped(&check.message, WIDTH - INDENT).iter().enumerate() {
             let (outcome, name) = if number == 0 { (check.outcome.as_str(), check.name.as_str()) } else { ("", "") };
             writer.styled_line(style, &format!("{outcome:<11}  {name:<9}  {part}"));
         }
         writer.hint(INDENT, check.hint.as_ref());
     }
-    writer.next(&report.next);
+    writer.next_commands(&report.next);
     writer.finish()
 }
 
 /// Returns, for example, `3 of 4 checks passed, 1 failed`.
 fn headline(report: &VerdictReport) -> String {
     let count = |outcome: Outcome| report.checks.iter().filter(|check| check.outcome == outcome).count();
-    let total = counted(report.checks.len(), "check", "checks");
+    let total = pluralize(report.checks.len(), "check", "checks");
     let others =
         [Outcome::Failed, Outcome::Waiting, Outcome::CannotTell].into_iter().filter(|outcome| count(*outcome) > 0);
     let others = others.map(|outcome| format!("{} {}", count(outcome), outcome.as_str()));
@@ -46,5 +45,7 @@ fn describe_elapsed_time(report: &VerdictReport) -> Option<String> {
     let opened: Timestamp = report.opened_at.parse().ok()?;
     let verified: Timestamp = report.at.parse().ok()?;
     let is_known = report.verdict == Outcome::Passed && verified >= opened;
-    is_known.then(|| format!("; {} after the incident was opened", lasting(verified.duration_since(opened).as_secs())))
+    is_known.then(|| {
+        format!("; {} after the incident was opened", format_duration(verified.duration_since(opened).as_secs()))
+    })
 }

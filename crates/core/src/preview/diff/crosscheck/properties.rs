@@ -7,12 +7,12 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use crate::model::object::Object;
-use crate::preview::controller::controller;
+use crate::preview::controller::find_controller;
 use crate::preview::diff::field_path::FieldPath;
 use crate::preview::diff::normalize;
-use crate::preview::fixtures::{METHODS, applied, fields, live, options, owner, root};
-use crate::preview::properties::{any_manager, any_spec, thing, touched};
-use crate::preview::{Action, ApplyMethod, Change, ObjectPreview, diff, preview, schema};
+use crate::preview::fixtures::{METHODS, applied, changed_root, default_options, fields_v1, live_state, owner};
+use crate::preview::properties::{any_manager, any_spec, thing, with_spec_edit};
+use crate::preview::{ApplyMethod, FieldChange, ObjectAction, ObjectPreview, diff, preview, schema};
 
 /// A condition that can keep a change in Git from reaching the cluster.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -65,14 +65,14 @@ fn set_up(
     let mut object = applied(before, method);
     let mut owner = owner(method);
     match obstacle {
-        ApplyObstacle::ManualEdit => object = touched(object, manager, operation, manual_spec),
+        ApplyObstacle::ManualEdit => object = with_spec_edit(object, manager, operation, manual_spec),
         ApplyObstacle::SharedOwnership => {
-            let fields = fields(&json!({"spec": before["spec"]}));
+            let fields = fields_v1(&json!({"spec": before["spec"]}));
             let entry = json!({"manager": manager, "operation": operation, "fieldsV1": fields});
             object["metadata"]["managedFields"].as_array_mut().unwrap().push(entry);
         }
         ApplyObstacle::IgnoredFields => {
-            let changes = diff::differences(before, after, &schema::Schema::unknown().root);
+            let changes = diff::differences(before, after, &schema::KindSchema::unknown().root);
             owner = owner_ignoring(method, &changes.into_iter().map(|change| change.pointer).collect::<Vec<_>>());
         }
         ApplyObstacle::NoApplyHistory if method == ApplyMethod::ArgoCd => {
@@ -123,7 +123,7 @@ fn is_gone(before: &Value, found: Option<&Value>) -> bool {
     }
 }
 
-fn took_effect(change: &Change, object: &Value) -> bool {
+fn took_effect(change: &FieldChange, object: &Value) -> bool {
     let found = FieldPath::parse(&change.pointer).get(object);
     match (&change.after, &change.before) {
         (Some(after), _) => found.is_some_and(|found| is_contained(after, found)),
@@ -144,19 +144,19 @@ proptest! {
         let after = thing(&after);
         for method in METHODS {
             let (object, owner) = set_up(obstacle, method, &before, &after, manager, operation, &manual_spec);
-            let live = live(std::slice::from_ref(&object), owner.clone());
-            let root_change = root(&[&before], &[&after]);
-            let controller = controller(&[owner], &live, &root_change, None);
-            let result = preview(&root_change, &controller, &live, &options()).objects.remove(0);
+            let live = live_state(std::slice::from_ref(&object), owner.clone());
+            let root_change = changed_root(&[&before], &[&after]);
+            let controller = find_controller(&[owner], &live, &root_change, None);
+            let result = preview(&root_change, &controller, &live, &default_options()).objects.remove(0);
             let id = Object::new(before.clone()).id;
             prop_assert_eq!(&result.id, &id);
             let final_object = replay_changes(&object, &result);
             for change in &result.intended {
-                let is_unknown = result.action == Action::CannotTell
+                let is_unknown = result.action == ObjectAction::CannotTell
                     || result.unsure.iter().any(|unsure| change.pointer.starts_with(&unsure.pointer)
                         || unsure.pointer.starts_with(&change.pointer));
                 let prefix = format!("`{}` will not change: ", change.path);
-                let has_warning = result.findings.iter().any(|finding| finding.id == "intended-vanishes" && finding.fact.starts_with(&prefix));
+                let has_warning = result.findings.iter().any(|finding| finding.id == "intended-vanishes" && finding.message.starts_with(&prefix));
                 prop_assert!(is_unknown || took_effect(change, &final_object) || has_warning, "{obstacle:?} {method:?} {change:?} of {result:?}");
             }
         }
@@ -171,10 +171,10 @@ fn warns_that_an_ignored_secret_reference_will_not_change() {
     for method in METHODS {
         let pointer = "/spec/backup/storages/a/s3/credentialsSecret".to_owned();
         let owner = owner_ignoring(method, &[pointer]);
-        let live = live(&[applied(&before, method)], owner.clone());
-        let root_change = root(&[&before], &[&after]);
-        let controller = controller(&[owner], &live, &root_change, None);
-        let result = preview(&root_change, &controller, &live, &options()).objects.remove(0);
+        let live = live_state(&[applied(&before, method)], owner.clone());
+        let root_change = changed_root(&[&before], &[&after]);
+        let controller = find_controller(&[owner], &live, &root_change, None);
+        let result = preview(&root_change, &controller, &live, &default_options()).objects.remove(0);
         let ids: Vec<&str> = result.findings.iter().map(|finding| finding.id).collect();
         assert!(result.effective.is_empty() && ids.contains(&"intended-vanishes"), "{method:?} {result:?}");
     }

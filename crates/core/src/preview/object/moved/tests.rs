@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use crate::model::live::{Live, Reason};
+use crate::model::live::{ErrorReason, LiveData};
 use crate::model::object::Object;
 use crate::model::path::RepoPath;
-use crate::preview::controller::controller;
+use crate::preview::controller::find_controller;
 use crate::preview::controller::target::DeployTarget;
-use crate::preview::fixtures::{METHODS, applied, cluster, live, options};
+use crate::preview::fixtures::{METHODS, applied, cluster, default_options, live_state};
 use crate::preview::{
-    Action, ApplyMethod, Deployed, ObjectPreview, RootController, RootPreview, Shared, preview_among,
+    ApplyMethod, ObjectAction, ObjectPreview, RootChange, RootController, RootPreview, SharedPreviewData, preview_among,
 };
 
 /// Returns an owner that deploys the folder `name`. The live objects of the fixtures belong to `pxc`.
@@ -26,35 +26,37 @@ fn owner(method: ApplyMethod, name: &str) -> Value {
 fn preview_move(live_as: ApplyMethod, from: &Value, to: &Value) -> (ObjectPreview, ObjectPreview) {
     let before = cluster(3, &json!({}));
     let after = cluster(4, &json!({}));
-    let mut live = live(&[applied(&before, live_as)], from.clone());
-    live.objects.insert(Object::new(to.clone()).id, crate::model::live::Reading::Found(to.clone()));
+    let mut live = live_state(&[applied(&before, live_as)], from.clone());
+    live.objects.insert(Object::new(to.clone()).id, crate::model::live::ReadResult::Found(to.clone()));
     let [old, new] = preview_roots(&before, &after, from, to, &live);
     (old.objects.into_iter().next().unwrap(), new.objects.into_iter().next().unwrap())
 }
 
-fn preview_roots(before: &Value, after: &Value, from: &Value, to: &Value, live: &Live) -> [RootPreview; 2] {
+fn preview_roots(before: &Value, after: &Value, from: &Value, to: &Value, live: &LiveData) -> [RootPreview; 2] {
     let objects = |value: &Value| vec![Object::new(value.clone())];
     let path = |path: &str| RepoPath::parse(path).unwrap();
-    let old = Deployed { path: path("pxc"), before: objects(before), after: Vec::new(), in_base: true, in_head: false };
-    let new = Deployed { path: path("new"), before: Vec::new(), after: objects(after), in_base: false, in_head: true };
-    let controller_for = |root_change: &Deployed, owner: &Value| -> RootController {
-        controller(std::slice::from_ref(owner), live, root_change, None)
+    let old =
+        RootChange { path: path("pxc"), before: objects(before), after: Vec::new(), in_base: true, in_head: false };
+    let new =
+        RootChange { path: path("new"), before: Vec::new(), after: objects(after), in_base: false, in_head: true };
+    let controller_for = |root_change: &RootChange, owner: &Value| -> RootController {
+        find_controller(std::slice::from_ref(owner), live, root_change, None)
     };
     let old_controller = controller_for(&old, from);
     let new_controller = controller_for(&new, to);
-    let options = options();
+    let options = default_options();
     let both = [(&old, &old_controller), (&new, &new_controller)];
-    let shared = Shared::of(&both, live, &options);
+    let shared = SharedPreviewData::new(&both, live, &options);
     let preview_root = |root_change, controller| preview_among(root_change, controller, live, &options, &shared);
     [preview_root(&old, &old_controller), preview_root(&new, &new_controller)]
 }
 
 fn move_message(object: &ObjectPreview) -> &str {
-    &object.findings.iter().find(|finding| finding.id == "moves-root").unwrap().fact
+    &object.findings.iter().find(|finding| finding.id == "moves-root").unwrap().message
 }
 
 fn reports_deletion(object: &ObjectPreview) -> bool {
-    object.action == Action::Delete || object.findings.iter().any(|finding| finding.id == "deletes-data")
+    object.action == ObjectAction::Delete || object.findings.iter().any(|finding| finding.id == "deletes-data")
 }
 
 #[test]
@@ -62,8 +64,8 @@ fn outcome_is_unknown_if_the_controllers_can_run_in_either_order() {
     for method in METHODS {
         let (old, new) = preview_move(method, &owner(method, "pxc"), &owner(method, "new"));
         let reasons = [&old, &new].map(|object| object.trouble.as_ref().map(|error| error.reason));
-        assert_eq!((old.action, new.action), (Action::CannotTell, Action::CannotTell), "{method:?}");
-        assert_eq!(reasons, [Some(Reason::Undecided); 2], "{method:?}");
+        assert_eq!((old.action, new.action), (ObjectAction::CannotTell, ObjectAction::CannotTell), "{method:?}");
+        assert_eq!(reasons, [Some(ErrorReason::Undecided); 2], "{method:?}");
         assert!(!reports_deletion(&old) && old.effective.is_empty() && new.effective.is_empty());
         // The intended change is relative to the old root, so it is the size and not the whole object.
         assert_eq!(new.intended.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(), ["spec.pxc.size"]);
@@ -85,7 +87,7 @@ fn renaming_the_folder_of_an_owner_keeps_the_object() {
         let (old, new) = preview_move(method, &same, &same);
         assert_eq!(
             (old.action, new.action, reports_deletion(&old)),
-            (Action::Unchanged, Action::Change, false),
+            (ObjectAction::Unchanged, ObjectAction::Change, false),
             "{method:?}"
         );
         assert_eq!(new.effective.iter().map(|change| change.path.as_str()).collect::<Vec<_>>(), ["spec.pxc.size"]);
@@ -99,7 +101,7 @@ fn a_controller_that_does_not_prune_hands_over() {
         let prune = if method == ApplyMethod::Flux { "/spec/prune" } else { "/spec/syncPolicy/automated/prune" };
         *from.pointer_mut(prune).unwrap() = false.into();
         let (old, new) = preview_move(method, &from, &owner(method, "new"));
-        assert_eq!((old.action, new.action), (Action::Unchanged, Action::Change), "{method:?}");
+        assert_eq!((old.action, new.action), (ObjectAction::Unchanged, ObjectAction::Change), "{method:?}");
         assert!(!new.findings.iter().any(|finding| finding.id == "adopts-object"));
         assert!(move_message(&new).contains("does not delete it"), "{}", move_message(&new));
     }
@@ -113,16 +115,16 @@ fn paused_controller_runs_second() {
         owner
     };
     let (old, new) = preview_move(ApplyMethod::Flux, &suspended("pxc"), &owner(ApplyMethod::Flux, "new"));
-    assert_eq!((old.action, new.action), (Action::Unchanged, Action::Change));
+    assert_eq!((old.action, new.action), (ObjectAction::Unchanged, ObjectAction::Change));
     let (old, new) = preview_move(ApplyMethod::Flux, &owner(ApplyMethod::Flux, "pxc"), &suspended("new"));
-    assert_eq!((old.action, new.action, reports_deletion(&old)), (Action::Delete, Action::Create, true));
+    assert_eq!((old.action, new.action, reports_deletion(&old)), (ObjectAction::Delete, ObjectAction::Create, true));
     let manual = {
         let mut owner = owner(ApplyMethod::ArgoCd, "new");
         owner["spec"]["syncPolicy"] = json!({});
         owner
     };
     let (old, new) = preview_move(ApplyMethod::ArgoCd, &owner(ApplyMethod::ArgoCd, "pxc"), &manual);
-    assert_eq!((old.action, new.action, reports_deletion(&old)), (Action::Delete, Action::Create, true));
+    assert_eq!((old.action, new.action, reports_deletion(&old)), (ObjectAction::Delete, ObjectAction::Create, true));
 }
 
 #[test]
@@ -140,12 +142,12 @@ fn dependent_kustomization_runs_second() {
     let old = from_source("pxc", None);
     let new = from_source("new", None);
     let kept = actions(&from_source("pxc", Some("new")), &new);
-    assert_eq!(kept, (Action::Unchanged, Action::Change));
-    assert_eq!(actions(&old, &from_source("new", Some("pxc"))), (Action::Delete, Action::Create));
+    assert_eq!(kept, (ObjectAction::Unchanged, ObjectAction::Change));
+    assert_eq!(actions(&old, &from_source("new", Some("pxc"))), (ObjectAction::Delete, ObjectAction::Create));
     // With different sources, the dependency may be ready at an older revision.
     let mut elsewhere = from_source("new", Some("pxc"));
     elsewhere["spec"]["sourceRef"]["name"] = "other".into();
-    assert_eq!(actions(&old, &elsewhere), (Action::CannotTell, Action::CannotTell));
+    assert_eq!(actions(&old, &elsewhere), (ObjectAction::CannotTell, ObjectAction::CannotTell));
 }
 
 #[test]
@@ -153,15 +155,15 @@ fn move_between_flux_and_argo_cd_deletes_the_object() {
     let flux = owner(ApplyMethod::Flux, "pxc");
     let argo = owner(ApplyMethod::ArgoCd, "new");
     let (old, new) = preview_move(ApplyMethod::Flux, &flux, &argo);
-    assert_eq!((old.action, new.action), (Action::Delete, Action::CannotTell));
-    assert_eq!(new.trouble.unwrap().reason, Reason::Undecided);
+    assert_eq!((old.action, new.action), (ObjectAction::Delete, ObjectAction::CannotTell));
+    assert_eq!(new.trouble.unwrap().reason, ErrorReason::Undecided);
     let mut healing = argo;
     healing["spec"]["syncPolicy"]["automated"]["selfHeal"] = true.into();
     let (old, new) = preview_move(ApplyMethod::Flux, &flux, &healing);
-    assert_eq!((old.action, new.action), (Action::Delete, Action::Create));
+    assert_eq!((old.action, new.action), (ObjectAction::Delete, ObjectAction::Create));
     let (old, new) =
         preview_move(ApplyMethod::ArgoCd, &owner(ApplyMethod::ArgoCd, "pxc"), &owner(ApplyMethod::Flux, "new"));
-    assert_eq!((old.action, new.action), (Action::Delete, Action::Create));
+    assert_eq!((old.action, new.action), (ObjectAction::Delete, ObjectAction::Create));
 }
 
 #[test]
@@ -170,38 +172,38 @@ fn outcome_is_unknown_if_one_owner_switches_between_coexisting_folders() {
     let after = cluster(4, &json!({}));
     for method in METHODS {
         let same = owner(method, "pxc");
-        let live = live(&[applied(&before, method)], same.clone());
+        let live = live_state(&[applied(&before, method)], same.clone());
         let objects = |value: &Value| vec![Object::new(value.clone())];
         let path = |path: &str| RepoPath::parse(path).unwrap();
         for (old_stays, new_existed) in [(true, false), (false, true)] {
-            let old = Deployed {
+            let old = RootChange {
                 path: path("pxc"),
                 before: objects(&before),
                 after: vec![],
                 in_base: true,
                 in_head: old_stays,
             };
-            let new = Deployed {
+            let new = RootChange {
                 path: path("new"),
                 before: vec![],
                 after: objects(&after),
                 in_base: new_existed,
                 in_head: true,
             };
-            let controller_for = |root_change: &Deployed| -> RootController {
-                controller(std::slice::from_ref(&same), &live, root_change, None)
+            let controller_for = |root_change: &RootChange| -> RootController {
+                find_controller(std::slice::from_ref(&same), &live, root_change, None)
             };
             let old_controller = controller_for(&old);
             let new_controller = controller_for(&new);
-            let options = options();
+            let options = default_options();
             let both = [(&old, &old_controller), (&new, &new_controller)];
-            let shared = Shared::of(&both, &live, &options);
+            let shared = SharedPreviewData::new(&both, &live, &options);
             let preview_root = |root_change, controller| {
                 preview_among(root_change, controller, &live, &options, &shared).objects.remove(0)
             };
             let old = preview_root(&old, &old_controller);
             let new = preview_root(&new, &new_controller);
-            assert_eq!((old.action, new.action), (Action::CannotTell, Action::CannotTell), "{method:?}");
+            assert_eq!((old.action, new.action), (ObjectAction::CannotTell, ObjectAction::CannotTell), "{method:?}");
             assert!(
                 !reports_deletion(&old) && move_message(&old).contains("which comes first is not known"),
                 "{}",
@@ -218,34 +220,34 @@ fn roots_of_two_clusters_hand_nothing_over() {
     let other = owner(method, "new");
     let before = cluster(3, &json!({}));
     let after = cluster(4, &json!({}));
-    let live = live(&[applied(&before, method)], same.clone());
+    let live = live_state(&[applied(&before, method)], same.clone());
     let [old, new] = [("pxc", &before), ("new", &after)].map(|(path, value)| {
         let objects = |is_there: bool| if is_there { vec![Object::new(value.clone())] } else { Vec::new() };
         let path = RepoPath::parse(path).unwrap();
         let is_old = path.as_str() == "pxc";
-        Deployed { path, before: objects(is_old), after: objects(!is_old), in_base: true, in_head: true }
+        RootChange { path, before: objects(is_old), after: objects(!is_old), in_base: true, in_head: true }
     });
     let actions = |kube_config: Value, in_git: bool| {
-        let controller_for = |root_change: &Deployed, git: &Value| {
-            let controller = controller(std::slice::from_ref(&same), &live, root_change, None);
-            if in_git { controller.in_git(Some(git), Some(git)) } else { controller }
+        let controller_for = |root_change: &RootChange, git: &Value| {
+            let controller = find_controller(std::slice::from_ref(&same), &live, root_change, None);
+            if in_git { controller.with_git_owners(Some(git), Some(git)) } else { controller }
         };
         let old_controller = controller_for(&old, &same);
         let mut new_controller = controller_for(&new, &other);
         if !kube_config.is_null() {
-            new_controller.target = DeployTarget::of(&kube_config);
+            new_controller.target = DeployTarget::from_owner(&kube_config);
         }
-        let options = options();
+        let options = default_options();
         let both = [(&old, &old_controller), (&new, &new_controller)];
-        let shared = Shared::of(&both, &live, &options);
+        let shared = SharedPreviewData::new(&both, &live, &options);
         let preview = preview_among(&old, &old_controller, &live, &options, &shared);
         (preview.objects[0].action, preview.objects[0].findings.iter().any(|finding| finding.id == "moves-root"))
     };
     // Nothing shows that the clusters differ, so this may be a move.
-    assert_eq!(actions(Value::Null, false), (Action::CannotTell, true));
+    assert_eq!(actions(Value::Null, false), (ObjectAction::CannotTell, true));
     // Two owners with the same name and different folders in one commit must be on different clusters.
-    assert_eq!(actions(Value::Null, true), (Action::Delete, false));
+    assert_eq!(actions(Value::Null, true), (ObjectAction::Delete, false));
     let mut remote = same.clone();
     remote["spec"]["kubeConfig"] = json!({"secretRef": {"name": "b"}});
-    assert_eq!(actions(remote, false), (Action::Delete, false));
+    assert_eq!(actions(remote, false), (ObjectAction::Delete, false));
 }

@@ -55,7 +55,7 @@ fn edit_backup(text: &str, change: impl Fn(&mut Value)) -> Option<String> {
 /// Asserts that giving `before` the value of `after` results in exactly that text, with either line ending.
 #[track_caller]
 fn assert_edit(before: &str, after: &str) {
-    let value = yaml::documents(after).unwrap().pop().unwrap();
+    let value = yaml::parse_documents(after).unwrap().pop().unwrap();
     for ending in ["\n", "\r\n"] {
         let edited = edit_last_document(&before.replace('\n', ending), |document| document.clone_from(&value));
         assert_eq!(edited, Some(after.replace('\n', ending)));

@@ -21,15 +21,14 @@ pub struct PatchTarget {
 /// A reference to a component, or to a patch file with its target.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
-// RENAME: KustomizationItem
-pub struct Item {
+pub struct KustomizationItem {
     /// The folder or the file, relative to the kustomization.
     pub path: String,
     /// `None` for a component.
     pub target: Option<PatchTarget>,
 }
 
-impl Item {
+impl KustomizationItem {
     /// Returns the key of the list it belongs to.
     pub fn key(&self) -> &'static str {
         if self.target.is_some() { PATCHES } else { COMPONENTS }

@@ -123,9 +123,9 @@ fn kustomization() -> impl Strategy<Value = String> {
 }
 
 /// Returns an item for `list` whose path contains `number`.
-fn item(list: &str, number: usize) -> Item {
+fn item(list: &str, number: usize) -> KustomizationItem {
     if list == "components" {
-        return Item { path: format!("recovery/incident-{number}"), target: None };
+        return KustomizationItem { path: format!("recovery/incident-{number}"), target: None };
     }
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
@@ -134,15 +134,15 @@ fn item(list: &str, number: usize) -> Item {
         name: format!("^db-{number}$"),
         namespace: (number == 1).then(|| "^pxc$".to_owned()),
     };
-    Item { path: format!("recovery/incident-{number}/backup-patch.yaml"), target: Some(target) }
+    KustomizationItem { path: format!("recovery/incident-{number}/backup-patch.yaml"), target: Some(target) }
 }
 
 fn value(text: &[u8]) -> Value {
-    yaml::documents(str::from_utf8(text).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
+    yaml::parse_documents(str::from_utf8(text).unwrap().trim_start_matches('\u{feff}')).unwrap().remove(0)
 }
 
 /// Returns the value of `before` with `item` appended to its list.
-fn expected(before: &[u8], item: &Item) -> Value {
+fn expected(before: &[u8], item: &KustomizationItem) -> Value {
     let mut value = value(before);
     let fields = value.as_object_mut().unwrap();
     let name = item.key();
@@ -162,12 +162,12 @@ proptest! {
         for list in ["components", "patches"] {
             let before = text.as_bytes();
             let item = item(list, 1);
-            let Ok(after) = insert(before, &item) else { continue };
+            let Ok(after) = insert_item(before, &item) else { continue };
             let prefix_length = before.iter().zip(&after).take_while(|(b, a)| b == a).count();
             prop_assert!(after.ends_with(&before[prefix_length..]) && after.len() > before.len());
             prop_assert_eq!(value(&after), expected(before, &item));
-            prop_assert_eq!(insert(&after, &item).unwrap(), after.clone());
-            let restored = take_back(&after, &item.path).unwrap().unwrap();
+            prop_assert_eq!(insert_item(&after, &item).unwrap(), after.clone());
+            let restored = remove_item(&after, &item.path).unwrap().unwrap();
             prop_assert_eq!(String::from_utf8(restored).unwrap(), text.clone());
         }
     }
@@ -178,20 +178,20 @@ proptest! {
         ["components", "patches"], ["patches", "components"],
     ][..])) {
         let items = [item(lists[0], 1), item(lists[1], 2)];
-        let Ok(both) = insert(text.as_bytes(), &items[0]).and_then(|with_one| insert(&with_one, &items[1])) else { return Ok(()) };
+        let Ok(both) = insert_item(text.as_bytes(), &items[0]).and_then(|with_one| insert_item(&with_one, &items[1])) else { return Ok(()) };
         for (first, second) in [(&items[0], &items[1]), (&items[1], &items[0])] {
-            let with_one = take_back(&both, &first.path).unwrap().unwrap();
-            let alone = insert(text.as_bytes(), second).unwrap();
+            let with_one = remove_item(&both, &first.path).unwrap().unwrap();
+            let alone = insert_item(text.as_bytes(), second).unwrap();
             prop_assert_eq!(String::from_utf8_lossy(&with_one), String::from_utf8_lossy(&alone));
-            let restored = take_back(&with_one, &second.path).unwrap().unwrap();
+            let restored = remove_item(&with_one, &second.path).unwrap().unwrap();
             prop_assert_eq!(String::from_utf8_lossy(&restored), text.as_str());
         }
     }
 
     #[test]
     fn never_panics_on_bytes(bytes in prop::collection::vec(select(&b"a:- \n\r\t[]{}#&*!|>'\"\xef\xbb\xbf?%.,~"[..]), 0..40)) {
-        if let Ok(after) = insert(&bytes, &item("components", 1)) {
-            prop_assert_eq!(take_back(&after, "recovery/incident-1").unwrap().unwrap(), bytes);
+        if let Ok(after) = insert_item(&bytes, &item("components", 1)) {
+            prop_assert_eq!(remove_item(&after, "recovery/incident-1").unwrap().unwrap(), bytes);
         }
     }
 }
@@ -202,7 +202,7 @@ fn accepts_most_generated_files() {
     let mut runner = TestRunner::deterministic();
     let texts: Vec<String> = (0..400).map(|_| kustomization().new_tree(&mut runner).unwrap().current()).collect();
     let failures: Vec<Failure> =
-        texts.iter().filter_map(|text| insert(text.as_bytes(), &item("components", 1)).err()).collect();
+        texts.iter().filter_map(|text| insert_item(text.as_bytes(), &item("components", 1)).err()).collect();
     println!("{} of {} accepted", texts.len() - failures.len(), texts.len());
     for failure in &failures {
         println!("refused: {failure}");

@@ -2,11 +2,11 @@
 
 use super::*;
 
-fn component() -> Item {
-    Item { path: "recovery/minio-a-1122".to_owned(), target: None }
+fn component() -> KustomizationItem {
+    KustomizationItem { path: "recovery/minio-a-1122".to_owned(), target: None }
 }
 
-fn patch() -> Item {
+fn patch() -> KustomizationItem {
     let target = PatchTarget {
         group: "pxc.percona.com".to_owned(),
         version: Some("v1".to_owned()),
@@ -14,24 +14,24 @@ fn patch() -> Item {
         name: "^db\\.main$".to_owned(),
         namespace: Some("^pxc$".to_owned()),
     };
-    Item { path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(), target: Some(target) }
+    KustomizationItem { path: "recovery/minio-a-1122/backup-patch.yaml".to_owned(), target: Some(target) }
 }
 
 /// Asserts the result of inserting `item`, that a second insertion changes nothing, and that removal restores the file.
-fn assert_round_trip(item: &Item, before: &str, after: &str) {
-    let edited = insert(before.as_bytes(), item).unwrap();
+fn assert_round_trip(item: &KustomizationItem, before: &str, after: &str) {
+    let edited = insert_item(before.as_bytes(), item).unwrap();
     assert_eq!(String::from_utf8_lossy(&edited), after);
-    assert_eq!(insert(&edited, item).unwrap(), edited);
-    let restored = take_back(&edited, &item.path).unwrap().unwrap();
+    assert_eq!(insert_item(&edited, item).unwrap(), edited);
+    let restored = remove_item(&edited, &item.path).unwrap().unwrap();
     assert_eq!(String::from_utf8_lossy(&restored), before);
-    assert_eq!(take_back(before.as_bytes(), &item.path).unwrap(), None);
+    assert_eq!(remove_item(before.as_bytes(), &item.path).unwrap(), None);
 }
 
 /// Asserts that inserting a component fails with this message and hint.
 fn assert_refused(before: &str, message: &str, hint: &str) {
-    let failure = insert(before.as_bytes(), &component()).unwrap_err();
+    let failure = insert_item(before.as_bytes(), &component()).unwrap_err();
     assert_eq!(
-        (failure.fact.as_str(), failure.hint_text().as_deref()),
+        (failure.message.as_str(), failure.hint_text().as_deref()),
         (message, Some(hint).filter(|hint| !hint.is_empty()))
     );
 }
@@ -211,7 +211,7 @@ fn refuses_files_that_are_not_one_valid_mapping() {
         b"a: *b\n",
         b"a: [b\n",
     ] {
-        assert!(insert(file, &component()).is_err(), "{}", file.escape_ascii());
+        assert!(insert_item(file, &component()).is_err(), "{}", file.escape_ascii());
     }
 }
 
@@ -228,31 +228,31 @@ fn stays_bounded_on_hostile_input() {
         format!("k0: &k0 [{}]\n{}\n", "a,".repeat(100), nested.join("\n")),
         "a: &x [*x]\n".to_owned(),
     ] {
-        assert!(insert(file.as_bytes(), &component()).is_err(), "{}", &file[..40.min(file.len())]);
+        assert!(insert_item(file.as_bytes(), &component()).is_err(), "{}", &file[..40.min(file.len())]);
     }
 }
 
 #[test]
 fn removes_a_created_key_only_with_its_last_item() {
-    let other = Item { path: "recovery/other".to_owned(), target: None };
+    let other = KustomizationItem { path: "recovery/other".to_owned(), target: None };
     let before = b"resources:\n- a";
-    let both = insert(&insert(before, &component()).unwrap(), &other).unwrap();
-    let only_other = take_back(&both, &component().path).unwrap().unwrap();
-    assert_eq!(only_other, insert(before, &other).unwrap());
-    assert_eq!(take_back(&only_other, &other.path).unwrap().unwrap(), before);
+    let both = insert_item(&insert_item(before, &component()).unwrap(), &other).unwrap();
+    let only_other = remove_item(&both, &component().path).unwrap().unwrap();
+    assert_eq!(only_other, insert_item(before, &other).unwrap());
+    assert_eq!(remove_item(&only_other, &other.path).unwrap().unwrap(), before);
 }
 
 #[test]
 fn keeps_a_created_key_if_the_user_added_items() {
     let file = format!("a: b\ncomponents: # added by leeward\n{ENTRY}\n- mine\n");
-    let after = take_back(file.as_bytes(), &component().path).unwrap().unwrap();
+    let after = remove_item(file.as_bytes(), &component().path).unwrap().unwrap();
     assert_eq!(String::from_utf8_lossy(&after), "a: b\ncomponents: # added by leeward\n- mine\n");
 }
 
 #[test]
 fn keeps_the_users_key_when_its_only_item_is_removed() {
     let file = format!("components: # mine\n{ENTRY}\n");
-    let after = take_back(file.as_bytes(), &component().path).unwrap().unwrap();
+    let after = remove_item(file.as_bytes(), &component().path).unwrap().unwrap();
     assert_eq!(String::from_utf8_lossy(&after), "components: # mine\n");
 }
 
@@ -260,8 +260,8 @@ fn keeps_the_users_key_when_its_only_item_is_removed() {
 fn finds_an_entry_in_another_spelling() {
     for line in ["- recovery/minio-a-1122", "- './recovery/minio-a-1122/'", "- \"recovery/minio-a-1122\" # mine"] {
         let file = format!("a: b\ncomponents:\n{line}\n");
-        assert_eq!(insert(file.as_bytes(), &component()).unwrap(), file.as_bytes());
-        assert_eq!(take_back(file.as_bytes(), &component().path).unwrap().unwrap(), b"a: b\n");
+        assert_eq!(insert_item(file.as_bytes(), &component()).unwrap(), file.as_bytes());
+        assert_eq!(remove_item(file.as_bytes(), &component().path).unwrap().unwrap(), b"a: b\n");
     }
 }
 
@@ -269,16 +269,19 @@ fn finds_an_entry_in_another_spelling() {
 fn refuses_a_patch_that_is_listed_with_another_target() {
     let path = patch().path;
     let file = format!("patches:\n- path: {path}\n  target: {{kind: A}}\n");
-    let failure = insert(file.as_bytes(), &patch()).unwrap_err();
-    assert_eq!(failure.fact, format!("`{path}` is listed in `patches` with another target"));
+    let failure = insert_item(file.as_bytes(), &patch()).unwrap_err();
+    assert_eq!(failure.message, format!("`{path}` is listed in `patches` with another target"));
 }
 
 #[test]
 fn quotes_special_characters_and_refuses_hidden_ones() {
-    let unusual = Item { path: "a\": [\\ # ${b} é".to_owned(), target: None };
+    let unusual = KustomizationItem { path: "a\": [\\ # ${b} é".to_owned(), target: None };
     assert_round_trip(&unusual, "components:\n- a\n", "components:\n- a\n- \"a\\\": [\\\\ # ${b} é\"\n");
     for path in ["a\nb", "a\tb", "a\u{85}b", "a\u{2028}b", "\u{feff}"] {
-        assert!(insert(b"a: b\n", &Item { path: path.to_owned(), target: None }).is_err(), "{path:?}");
+        assert!(
+            insert_item(b"a: b\n", &KustomizationItem { path: path.to_owned(), target: None }).is_err(),
+            "{path:?}"
+        );
     }
 }
 
@@ -307,7 +310,7 @@ fn appends_a_patch_to_a_flow_list() {
 
 #[test]
 fn a_json_kustomization_stays_json() {
-    let edited = insert(br#"{"patches": [{"path": "a"}]}"#, &patch()).unwrap();
+    let edited = insert_item(br#"{"patches": [{"path": "a"}]}"#, &patch()).unwrap();
     assert_eq!(serde_json::from_slice::<Value>(&edited).unwrap()["patches"][1], patch().value());
 }
 
@@ -328,13 +331,13 @@ fn removes_a_reformatted_entry() {
         ("{\n  \"a\": \"\\\"\",\n  \"components\": [\"x\"]\n}\n", "{\n  \"a\": \"\\\"\"\n}\n"),
         ("# c\n---\n{components: [a, x, b], c: d}\n", "# c\n---\n{components: [a, b], c: d}\n"),
     ] {
-        let edited = take_back(before.as_bytes(), "x").expect(before).unwrap();
+        let edited = remove_item(before.as_bytes(), "x").expect(before).unwrap();
         assert_eq!(String::from_utf8_lossy(&edited), after);
     }
 }
 
 #[test]
 fn never_advises_removing_an_entry_that_it_cannot_edit() {
-    let failure = take_back(b"components: &list\n- a\n- x\nother: *list\n", "x").unwrap_err();
+    let failure = remove_item(b"components: &list\n- a\n- x\nother: *list\n", "x").unwrap_err();
     assert!(failure.hint_text().unwrap().starts_with("keep the entry"));
 }
